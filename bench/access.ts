@@ -1,4 +1,4 @@
-// What a decision costs where there are many access rules: processor time of one, for rules of several shapes.
+// Measures the CPU time of one authorization decision with many ACLs, for several ACL patterns.
 //   node bench/access.ts [--rules 10000]
 
 import { type AclBinding, PatternType, Permission } from '../src/security/acl-binding.ts'

@@ -1,8 +1,8 @@
-// A thousand connections, a hundred of them hostile: garbage, frames that never end, huge announced sizes, well-formed
-// headers with random bodies, silence. What do the nine hundred others notice, and what does the server hold in memory?
-// The hostile ones have a thread of their own, so that what they do does not hold up the clocks of the others.
+// Opens 1,000 connections, of which 100 misbehave: garbage, incomplete frames, huge declared sizes, valid headers with random bodies,
+// or silence. Measures the effect on the other 900 and the server's memory. The misbehaving connections run in their own thread so
+// that they do not distort the timing of the others.
 //   node bench/connections.ts [--seconds 15] [--rounds 3] [--rate 1] [--port P] [--server chronik|kafka] [--json FILE]
-//     [--misdeed N]   only one kind of misdeed
+//     [--misdeed N]   only the Nth kind of misbehaviour
 
 import { randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -30,7 +30,7 @@ const { values: options } = commandLine(import.meta.filename, {
     port: { type: 'string', default: '19492' },
     server: { type: 'string', default: 'chronik' },
     json: { type: 'string' },
-    /** Only one kind of misdeed, by its place in the list. */
+    /** Selects a single kind of misbehaviour by its index. */
     misdeed: { type: 'string' },
   },
 })
@@ -41,7 +41,7 @@ const partitions = 16
 const port = Number(options.port)
 const version = 9
 
-/** Writes one record `rate` times a second and notes how long each took; ends when told to. */
+/** Produces `rate` records per second and records each latency, until it is stopped. */
 class GoodConnection {
   readonly latenciesMs: number[] = []
   failure: string | undefined
@@ -94,7 +94,7 @@ class GoodConnection {
 
 type Misdeed = (socket: Socket) => void
 
-/** A frame of the announced size of which only a few bytes come. */
+/** Declares a frame of `announced` bytes but sends only a few. */
 function halfFrame(announced: number): Misdeed {
   return (socket) => {
     const head = Buffer.alloc(20)
@@ -105,7 +105,7 @@ function halfFrame(announced: number): Misdeed {
   }
 }
 
-// Made once: random bytes by the megabyte take long.
+// Generated once, because megabytes of random bytes are slow to generate.
 const garbage = randomBytes(4096)
 const megabyteOfHundred = Buffer.concat([Buffer.from([0x05, 0xf5, 0xe1, 0x00]), randomBytes(1_000_000)])
 const megabyteOfHugeProduce = Buffer.from(megabyteOfHundred)
@@ -124,12 +124,12 @@ const misdeeds: readonly Misdeed[] = [
     body.writeInt16BE(version, 6)
     socket.write(body)
   },
-  // One megabyte now and then of a frame that announces a hundred.
+  // Sends 1 MB at a time of a frame that declares 100 MB.
   (socket) => socket.write(megabyteOfHundred),
   () => {
     // Connected and silent.
   },
-  // As the hundred megabytes above, of a request that is served.
+  // The same 100 MB frame, but with a valid Produce header.
   (socket) => socket.write(megabyteOfHugeProduce),
 ]
 
@@ -152,7 +152,7 @@ class BadConnection {
     this.socket = socket
     socket.on('connect', () => this.misdeed(socket))
     socket.resume()
-    socket.on('error', () => socket.destroy()) // being thrown out is what it is for
+    socket.on('error', () => socket.destroy()) // the server is expected to drop this connection
     socket.on('close', () => setTimeout(() => this.open(), 200))
   }
 }
@@ -208,7 +208,7 @@ async function main(): Promise<void> {
       `${name} p50 ${p50Ms.toFixed(2)} ms, p99 ${p99Ms.toFixed(2)} ms, ${requests} requests, ${residentMegabytes.toFixed(0)} MB${tail}`,
     )
   }
-  await phase(false, server.pid ?? 0) // warms both sides up
+  await phase(false, server.pid ?? 0) // warms up client and server
   for (let round = 0; round < Number(options.rounds); round++) {
     calm.push(await phase(false, server.pid ?? 0))
     show('without the bad ones:', calm[round] as Phase)
@@ -228,7 +228,7 @@ async function main(): Promise<void> {
   rmSync(directory, { recursive: true, force: true })
 }
 
-process.removeAllListeners('warning') // kafkajs computes a negative delay now and then, which Node remarks upon
+process.removeAllListeners('warning') // kafkajs occasionally sets a negative timeout, which makes Node warn
 if (isMainThread) {
   await main()
   process.exit()

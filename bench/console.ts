@@ -1,7 +1,6 @@
-// What the web console costs, on a cluster of three nodes with many topics.
+// Measures the cost of the web console on a three-node cluster with many topics.
 //   npm run build; node bench/console.ts [--topics 1000] [--partitions 3] [--rounds 7] [--seconds 20]
-// How long a browser that never saw it takes until the page can be used; and the processor time that a node spends on a page that is
-// open, beside the same node when nobody looks.
+// Reports the time to interactive with an empty browser cache, and a node's CPU time with and without an open console page.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -29,7 +28,7 @@ const TOPICS_AT_ONCE = 250
 /** New topics keep a cluster busy for a while. */
 const SETTLE_MS = 15_000
 
-/** A view can be used once this can be pressed or typed into, and shows what it is for. */
+/** A console view. `ready` resolves once the view shows its content and accepts input. */
 interface View {
   readonly name: string
   readonly place: string
@@ -78,7 +77,7 @@ async function createTopics(brokers: string[], http: string): Promise<void> {
   })
 }
 
-/** Milliseconds from the address to a page that can be used, in a browser without cache. */
+/** Returns the milliseconds from navigation until the page is interactive, with an empty browser cache. */
 async function timeToUse(browser: Browser, http: string, view: View): Promise<number> {
   const { page } = await openPage(browser)
   const startedMs = performance.now()
@@ -89,7 +88,7 @@ async function timeToUse(browser: Browser, http: string, view: View): Promise<nu
   return tookMs
 }
 
-/** Of one core, in percent, over some seconds. */
+/** Returns the process's CPU usage over `--seconds`, in percent of one core. */
 async function processorShare(pid: number): Promise<number> {
   const seconds = Number(options.seconds)
   const before = sampleProcess(pid).cpuSeconds
@@ -133,6 +132,6 @@ async function main(): Promise<void> {
   }
 }
 
-// kafkajs computes a negative delay now and then, which Node remarks upon.
+// kafkajs occasionally sets a negative timeout, which makes Node warn.
 process.removeAllListeners('warning')
 await main()

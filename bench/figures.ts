@@ -1,4 +1,4 @@
-// What the bench can say of a round: every figure, how it is written and which way is better.
+// The metrics that a benchmark round can report, with their formatting and whether higher or lower is better.
 
 export interface FigureKind {
   readonly title: string
@@ -66,14 +66,14 @@ export function figureText(name: FigureName, value: number): string {
   return `${value.toFixed(digits)} ${unit}`
 }
 
-/** NaN of nothing. */
+/** Returns NaN for an empty list. */
 export function median(values: readonly number[]): number {
   const sorted = values.toSorted((a, b) => a - b)
   const middle = (sorted.length - 1) / 2
   return ((sorted[Math.floor(middle)] ?? NaN) + (sorted[Math.ceil(middle)] ?? NaN)) / 2
 }
 
-/** How many times better `ours` is, whichever way is better. */
+/** Returns the factor by which `ours` is better. Above 1 is always better, also for metrics where lower is better. */
 export function ratioOf(name: FigureName, ours: number, theirs: number): number {
   return figureKinds[name].better === 'more' ? ours / theirs : theirs / ours
 }

@@ -20,7 +20,7 @@ const profile: CpuProfile = {
   timeDeltas: [1_000_000, 2_000_000, 9_000_000, 4_000_000, 1_000_000],
 }
 
-test('callers hold the time of what they call, idling is no work, and rooms have their own time', () => {
+test("callers include their callees' time, idle time is excluded, and each module has its self time", () => {
   const svg = flameGraph(profile, 'a < b')
   assert.match(svg, /a &lt; b, 8\.0 s of processor time/)
   assert.match(svg, /<title>commit \(storage\), 87\.5 %<\/title>/)
@@ -30,7 +30,7 @@ test('callers hold the time of what they call, idling is no work, and rooms have
   assert.doesNotMatch(svg, /idle/)
 })
 
-test('what was before is left out', () => {
+test('samples before the start time are left out', () => {
   const svg = flameGraph(profile, 'later', 12.5)
   assert.match(svg, /later, 5\.0 s/)
 })

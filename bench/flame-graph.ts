@@ -1,12 +1,12 @@
-// Draws a processor profile as a flame graph that a page can show:
+// Renders a CPU profile as an SVG flame graph:
 // `node bench/flame-graph.ts PROFILE.cpuprofile OUT.svg [title] [seconds to leave out at the start]`.
-// A node started as `node --cpu-prof src/cli/main.ts start …` writes such a profile when it ends. Who calls is below whom it calls, the
-// width is time, and the colour says which room of src/ the code belongs to. To look around in a profile, open it in Chrome's DevTools.
+// A node started as `node --cpu-prof src/cli/main.ts start …` writes such a profile when it exits. Callers are below their callees,
+// width is time, and colour shows the module of src/. To explore a profile interactively, open it in Chrome's DevTools.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { escaped } from './plot.ts'
 
-/** As V8 writes it; times in microseconds. */
+/** V8's .cpuprofile format. Times are in microseconds. */
 export interface CpuProfile {
   readonly nodes: readonly {
     readonly id: number
@@ -27,11 +27,11 @@ interface Frame {
 const WIDTH = 1200
 const ROW = 17
 const TOP = 44
-/** Narrower frames can't be read, and would be most of the file. */
+/** Narrower frames are omitted, because they are unreadable and would make up most of the file. */
 const WIDTH_MIN = 1.5
 const TEXT_WIDTH_MIN = 32
 const CHARACTER_WIDTH = 6.3
-/** What is not work. */
+/** Frames that do not count as CPU time. */
 const RESTING = new Set(['(idle)'])
 const ROOMS = [
   ['garbage collector', '#e03131'],
@@ -77,7 +77,7 @@ export function flameGraph(profile: CpuProfile, title: string, leaveOutSeconds =
   ].join('\n')
 }
 
-/** The samples as one tree, callers first, and the time in code of each room itself. */
+/** Merges the samples into one call tree, and sums the self time of each module. */
 function gather({ nodes, samples, timeDeltas }: CpuProfile, fromUs: number) {
   const byId = new Map(nodes.map((node) => [node.id, node]))
   const callerOf = new Map(nodes.flatMap(({ id, children = [] }) => children.map((c) => [c, id])))

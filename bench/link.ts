@@ -1,4 +1,4 @@
-// The cluster link from one default Kafka broker to one Chronik node: a backlog beside MirrorMaker 2, lag, and promotion.
+// Benchmarks a cluster link from one default Kafka broker to one Chronik node: backlog copy versus MirrorMaker 2, lag, and promotion.
 //   node bench/link.ts [backlog] [lag] [promotion]    --megabytes N (2000)  --seconds N (20)
 
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -55,7 +55,7 @@ const linkFlags = (source: Stage, destination: Stage, topic: string): string[] =
 
 const startLink = (flags: readonly string[]) => new Program(CHRONIK, ['link', 'start', ...flags], { echo: true })
 
-/** Resolves with the topic's number of records, once the topic exists and has at least so many. */
+/** Waits until the topic exists and has `atLeast` records, and returns its record count. */
 function untilRecords(stage: Stage, topic: string, atLeast: number): Promise<number> {
   return stage.withCluster((cluster) =>
     waitFor(`${atLeast} records in ${topic}`, TIMEOUT_MS, async () => {
@@ -68,7 +68,7 @@ function untilRecords(stage: Stage, topic: string, atLeast: number): Promise<num
   )
 }
 
-/** The time counts from the first copied record, so MirrorMaker's slow start does not. */
+/** Timing starts at the first copied record, to exclude MirrorMaker's slow startup. */
 async function backlog(source: Stage): Promise<void> {
   const topic = 'backlog'
   const records = (Number(given.megabytes) * 1e6) / RECORD_BYTES

@@ -1,5 +1,5 @@
-// What the machine and its disk do while a case runs: processor time of a process and of everything, resident memory, load,
-// and how fast the disk takes durable writes, measured beside the case because it changes from minute to minute.
+// Measures the machine during a benchmark: process and system CPU time, resident memory, load, and durable write throughput. The disk
+// is measured along with each workload because its speed changes from minute to minute.
 
 import { randomFillSync } from 'node:crypto'
 import { once } from 'node:events'
@@ -33,13 +33,13 @@ export function sampleProcess(pid: number): ProcessSample {
   }
 }
 
-/** SIGKILL to every process that this one started. */
+/** Sends SIGKILL to every child process. */
 export function killChildren(): void {
   const pids = readFileSync(`/proc/${process.pid}/task/${process.pid}/children`, 'utf8')
   for (const pid of pids.split(' ').filter((text) => text !== '')) signalProcess(Number(pid), 'SIGKILL')
 }
 
-/** Processor seconds that were spent on anything since the machine started. */
+/** Returns the system-wide CPU seconds used since boot. */
 export function busySeconds(): number {
   const [, user = 0, nice = 0, system = 0, , , irq = 0, softirq = 0] = (
     readFileSync('/proc/stat', 'utf8').split('\n')[0] ?? ''
@@ -63,10 +63,10 @@ export function hardware(): string {
 }
 
 const BLOCK_BYTES = 1_000_000
-/** Then another file is begun, so that it always grows and the disk does not fill. */
+/** At this size the test starts a new file, so that writes always append but never fill the disk. */
 const FILE_BYTES_MAX = 4_000_000_000
 
-/** 1 MB random writes to a growing file, an fdatasync after each: the median of the seconds, in MB/s. */
+/** Appends 1 MB blocks of random data with an fdatasync after each. Returns the median per-second rate in MB/s. */
 export function measureDisk(directory: string, seconds: number): number {
   const file = path.join(directory, 'disk.bin')
   const blocks = Array.from({ length: 16 }, () => randomFillSync(Buffer.alloc(BLOCK_BYTES)))
@@ -93,7 +93,7 @@ export function measureDisk(directory: string, seconds: number): number {
   return median(rates)
 }
 
-/** What one connection of this machine to itself carries, in MB/s; both ends are threads of their own. */
+/** Returns the throughput of one loopback connection in MB/s, with each end in its own thread. */
 export async function measureLoopback(seconds: number): Promise<number> {
   const server = createServer((socket) => socket.on('data', (chunk) => (received += chunk.length)))
   let received = 0

@@ -1,4 +1,4 @@
-// A node in a process of its own that tells what it does (`metrics-node.ts`), and a client for it.
+// Runs an instrumented node (`metrics-node.ts`) in a child process, and provides a client for it.
 
 import { type ChildProcess, fork } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -11,9 +11,9 @@ import type { Asked, Spent, Told, Turns } from './metrics-node.ts'
 import { withClusterAt } from '../src/chaos/clients/addresses.ts'
 
 export interface MeasuredNodeOptions {
-  /** HTTP has the next one. */
+  /** HTTP listens on the next port. */
   readonly kafkaPort: number
-  /** Where its data goes; absent: where temporary files do. */
+  /** Where the node stores its data; defaults to the temporary directory. */
   readonly directory?: string | undefined
 }
 
@@ -25,7 +25,7 @@ export class MeasuredNode {
     this.directory = mkdtempSync(path.join(directory, 'chronik-measured-'))
     const program = path.join(import.meta.dirname, 'metrics-node.ts')
     const args = [kafkaPort, kafkaPort + 1, path.join(this.directory, 'data')].map(String)
-    // As bin/chronik does; and with functions that were inlined still told apart.
+    // The semi-space size matches bin/chronik. Detailed line info keeps inlined functions distinguishable in profiles.
     const execArgv = ['--max-semi-space-size=8', '--detailed-line-info']
     this.#child = fork(program, args, { execArgv })
   }
@@ -51,12 +51,12 @@ export class MeasuredNode {
     return node
   }
 
-  /** The turns of its event loop while `act` runs. */
+  /** Measures the node's event loop iterations while `act` runs. */
   async turns(act: () => Promise<unknown>): Promise<Turns> {
     return (await this.#during('turns', act)) as Turns
   }
 
-  /** What it spends its processor time on while `act` runs. */
+  /** Profiles the node's CPU time while `act` runs. */
   async spent(act: () => Promise<unknown>): Promise<Spent> {
     return (await this.#during('profile', act)) as Spent
   }

@@ -1,6 +1,5 @@
-// A node in a process of its own for metrics.ts, which measures from inside the turns of its event loop and what it spends on being
-// watched.
-//   metrics-node.ts KAFKA_PORT HTTP_PORT DIRECTORY      over IPC: `Told` out, `Asked` in
+// The node process of metrics.ts. It measures its own event loop iterations and the CPU time that it spends on monitoring.
+//   metrics-node.ts KAFKA_PORT HTTP_PORT DIRECTORY      over IPC: sends `Told`, receives `Asked`
 
 import { type Profiler, Session } from 'node:inspector/promises'
 import process from 'node:process'
@@ -10,23 +9,23 @@ import { Chronik } from '../src/server/chronik.ts'
 export type Asked = 'turns' | 'profile' | 'report'
 export type Told = 'ready' | Turns | Spent
 
-/** Processor time since `profile`. */
+/** CPU time since the `profile` command. */
 export interface Spent {
-  /** Of the process, in all its threads. */
+  /** Total CPU time of all threads of the process. */
   readonly cpuMs: number
-  /** Of these, on counting, on answering over HTTP, and on looking at itself. */
+  /** The part of `cpuMs` spent on updating metrics, serving HTTP and self-monitoring. */
   readonly watchedMs: number
-  /** By the function that was called for it, the most first. */
+  /** The monitoring time by entry function, largest first. */
   readonly callers: readonly (readonly [name: string, ms: number])[]
 }
 
-/** Since `turns`. */
+/** Event loop iterations since the `turns` command. */
 export interface Turns {
   readonly count: number
-  /** By the clock, so on an idle machine only: others may have had the processor meanwhile. Longest first. */
+  /** Wall-clock durations, longest first. They include preemption, so they are meaningful only on an idle machine. */
   readonly longestMs: readonly number[]
   readonly overFiveMs: number
-  /** Processor time of the event loop alone, which also a busy machine tells, but for some 4 ms. Longest first. */
+  /** CPU time of the event loop thread, longest first. Valid on a busy machine too, but accurate only to about 4 ms. */
   readonly busiestMs: readonly number[]
 }
 
@@ -41,7 +40,7 @@ const node = await Chronik.start({
 })
 const tell = (told: Told): void => void process.send?.(told)
 
-/** Only what is longer is remembered. */
+/** Only iterations longer than this are recorded. */
 const LONG_MS = 0.5
 
 function threadMs(): number {
@@ -49,7 +48,7 @@ function threadMs(): number {
   return (user + system) / 1000
 }
 
-/** An immediate in every turn: from one to the next is a turn, with everything that happened in it. */
+/** Measures each event loop iteration as the time between two consecutive `setImmediate` callbacks. */
 function watch(): () => Turns {
   const longMs: number[] = []
   const busyMs: number[] = []
@@ -78,7 +77,7 @@ function watch(): () => Turns {
   }
 }
 
-/** Whatever these call counts as theirs. */
+/** The monitoring code. The time of its callees is attributed to it. */
 const WATCHING = /src\/(base\/metrics|admin|server\/(watch|metrics))\/|-metrics\.ts$|^node:_http/
 const SAMPLE_US = 250
 
@@ -99,7 +98,7 @@ async function profile(): Promise<() => Promise<Spent>> {
   }
 }
 
-/** Milliseconds by the outermost function that is about watching. */
+/** Returns milliseconds of CPU time, keyed by the outermost monitoring function on the stack. */
 function spentBy({ nodes, samples = [], timeDeltas = [] }: Profiler.Profile): Map<string, number> {
   const callerOf = new Map<number, string>()
   // Parents come before their children.

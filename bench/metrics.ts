@@ -1,9 +1,9 @@
-// What it costs to watch a node.
+// Measures the overhead of monitoring a node.
 //   node bench/metrics.ts cost [--seconds 15] [--rate 100000]
-//        the share of its processor time that a loaded node spends on counting, on a console that is open, and on being scraped. It is
-//        told by a profile: two processes of the same program differ by ten percent, which hides what is looked for
+//        the share of a loaded node's CPU time spent on metrics, an open console and scrapes. It is taken from a
+//        profile, because two processes of the same program differ by ten percent, which would hide the overhead
 //   node bench/metrics.ts scrape [--partitions 2000] [--scrapes 50]
-//        the longest turn of the event loop while a node with so many partitions is scraped
+//        the longest event loop iteration while a node with that many partitions is scraped
 //   both: [--port P] [--directory D]
 
 import { createTopic } from '../src/client/admin/topics.ts'
@@ -31,13 +31,13 @@ const { values: options, positionals } = commandLine(import.meta.filename, {
 const PARTITIONS = 16
 const BAR_COST = 0.03
 const BAR_TURN_MS = 5
-/** Three times as often as Prometheus does unless told otherwise. */
+/** Three times as often as a 15-second Prometheus scrape interval. */
 const SCRAPE_EVERY_MS = 5_000
 
 const kafkaPort = Number(options.port)
 const http = `http://127.0.0.1:${kafkaPort + 1}`
 
-/** By Prometheus and by a console; until the returned function is called. */
+/** Simulates Prometheus and an open console until the returned function is called. */
 function beWatched(): () => Promise<void> {
   const abort = new AbortController()
   const { signal } = abort
@@ -66,7 +66,7 @@ async function cost(): Promise<void> {
   const watched = beWatched()
   try {
     await withCluster(kafkaPort, (cluster) => createTopic(cluster, { name: 'bench', partitions: PARTITIONS }))
-    // A node is watched for months: what the first requests and pages cost, whose code is cold, does not count.
+    // Warm up first: nodes are monitored for months, so the cost of cold code is irrelevant.
     await produce(Number(options.warmup))
     for (let i = 0; i < 20; i++) await (await fetch(`${http}/metrics`)).text()
     const { cpuMs, watchedMs, callers } = await node.spent(() => produce(Number(options.seconds)))
@@ -84,7 +84,7 @@ async function cost(): Promise<void> {
 
 const percent = (share: number): string => `${(share * 100).toFixed(2)}%`
 
-/** Records of 1 KB in many small batches, which is when counting costs most. */
+/** Produces 1 KB records in many small batches, the worst case for metrics overhead. */
 async function produce(seconds: number): Promise<void> {
   await drive({
     bootstrap: `127.0.0.1:${kafkaPort}`,
@@ -104,7 +104,7 @@ async function scrape(): Promise<void> {
   try {
     await withCluster(kafkaPort, async (cluster) => {
       await createTopic(cluster, { name: 'many', partitions })
-      // A group that reads them all has a line for each, too.
+      // A group with offsets on every partition adds per-partition metrics too.
       const offsets = Array.from({ length: partitions }, (_, partition) => ({ topic: 'many', partition, offset: 0 }))
       await commitOffsets(new Coordinator(cluster, 'readers'), 'readers', offsets, NO_MEMBER, 60_000)
     })

@@ -1,4 +1,4 @@
-// What it costs that nodes encrypt: processor time of two processes for each MB that one sends the other, in the clear and encrypted.
+// Measures the cost of inter-node encryption: the CPU time of two processes per MB transferred, in plaintext and encrypted.
 //   node bench/node-encryption.ts [--megabytes 256]
 
 import { fork } from 'node:child_process'
@@ -18,7 +18,7 @@ const PENDING_BYTES_MAX = 4 * MIB
 const { values: options } = commandLine(import.meta.filename, {
   options: {
     megabytes: { type: 'string', default: '256' },
-    // For the second process: its port, that of the first, and whether they encrypt.
+    // Internal, for the receiving process: its port, the sender's port, and whether to encrypt.
     receive: { type: 'string', default: '' },
   },
 })
@@ -47,7 +47,7 @@ function open(
   })
 }
 
-/** Tells the other process, once it has everything, what that took. */
+/** Receives all the data, then reports its CPU time to the sender. */
 async function receive(port: number, peerPort: number, encryption: Encryption): Promise<void> {
   let received = 0
   let beganMs = 0

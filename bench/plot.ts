@@ -1,4 +1,4 @@
-// One plot: a bar for the median of each system, and a dot for each of its rounds. SVG that reads on light and dark pages.
+// Draws an SVG bar chart for light and dark pages, with a bar for each system's median and a dot for each round.
 
 import { median } from './figures.ts'
 

@@ -68,7 +68,7 @@ async function onStage(system: SystemName, use: (stage: Stage, cluster: Cluster)
   }
 }
 
-/** By partition. */
+/** Returns the replicas of each partition. */
 async function replicasOf(cluster: Cluster): Promise<(readonly number[])[]> {
   const [topic] = await describeTopics(cluster, [TOPIC])
   return topic!.partitions.map(({ replicas }) => replicas)

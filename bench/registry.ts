@@ -40,7 +40,7 @@ const nodes = new ClusterProcesses({ directory, nodes: 3, portBase: Number(optio
 const client = new Cluster(nodeEnv({ log: { level: 'error' } }), { bootstrap: [...nodes.kafka.values()] })
 const agent = new Agent({ keepAlive: true })
 
-/** About 800 bytes. */
+/** Returns a schema of about 800 bytes. */
 function schemaOf(name: string): string {
   const fields = Array.from({ length: 12 }, (_, i) => ({
     name: `field_number_${i}`,

@@ -1,5 +1,5 @@
-// The results as a page to read: for each workload the medians of every system, how far its rounds lay apart, how many times better or
-// worse Chronik is, and what the machine could do at the time.
+// Writes the benchmark report: for each workload, every system's median and spread, Chronik's ratio to the others, and the machine's
+// limits at the time.
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -47,7 +47,7 @@ function writePlot({ name, headline }: Workload, results: Results): void {
   writeFileSync(path.join(results.directory, `${name}.svg`), plot(`${title}, ${unit}`, bars))
 }
 
-/** The figures of one workload, as Markdown that can be read as it is. */
+/** Formats one workload's results as a Markdown table that is also readable as plain text. */
 export function table({ name, headline }: Workload, results: Results): string {
   const rounds = results.rounds(name)
   const present = systemNames.filter((system) => rounds.some((round) => round.system === system))
@@ -73,7 +73,7 @@ export function table({ name, headline }: Workload, results: Results): string {
   ].join('\n')
 }
 
-/** A system is compared with the Chronik that is as secured as itself. */
+/** Returns the Chronik variant with the same security settings as `system`. */
 const oursBeside = (system: SystemName): SystemName => (isSecured(system) ? 'chronik-secured' : 'chronik')
 
 function spread(figure: FigureName, values: readonly number[]): string {
@@ -84,7 +84,7 @@ function spread(figure: FigureName, values: readonly number[]): string {
   return `${middle} (${Math.min(...values).toFixed(digits)} to ${Math.max(...values).toFixed(digits)})`
 }
 
-/** Above 1: Chronik is better. */
+/** A ratio above 1 means that Chronik is better. */
 function ratio(figure: FigureName, ours: readonly Round[], theirs: readonly Round[]): string {
   const value = ratioOf(figure, median(valuesOf(ours, figure)), median(valuesOf(theirs, figure)))
   return Number.isFinite(value) ? value.toFixed(2) : ''

@@ -1,7 +1,6 @@
-// How long single requests hold a node's event loop that concern thousands of topics or partitions.
+// Measures how long a single request for thousands of topics or partitions blocks a node's event loop.
 //   node bench/requests.ts [--partitions 5000] [--topics 2000] [--port P] [--directory D]
-// Told is the processor time that the event loop spent in its longest turns, beside their time by the clock, which counts on an idle
-// machine only.
+// Reports the CPU time of the longest event loop iterations, and their wall-clock time, which is meaningful only on an idle machine.
 
 import { alterConfig } from '../src/client/admin/configs.ts'
 import { atController, createTopic, deleteTopic, growTopic } from '../src/client/admin/topics.ts'
@@ -26,7 +25,7 @@ const { values: options } = commandLine(import.meta.filename, {
 
 const TOPIC = 2
 const SET = 0
-/** What a request leaves to be done counts as well: logs are opened, leaders chosen. */
+/** Keep measuring after the response, to include follow-up work such as opening logs and electing leaders. */
 const AFTER_MS = 1_000
 
 const kafkaPort = Number(options.port)

@@ -29,7 +29,7 @@ function round(number: number, system: SystemName, megabytesPerSecond: number): 
   }
 }
 
-test('a run that was interrupted knows what it has, and refuses to mix circumstances', () => {
+test('an interrupted run keeps its results, and refuses to mix them with those of other conditions', () => {
   new Results(directory, circumstances).add('w1-16k', round(1, 'chronik', 10))
   const again = new Results(directory, circumstances)
   assert.equal(again.has('w1-16k', 1, 'chronik'), true)
@@ -38,7 +38,7 @@ test('a run that was interrupted knows what it has, and refuses to mix circumsta
   assert.throws(() => new Results(directory, { ...circumstances, seconds: 30 }), /circumstances/)
 })
 
-test('the slowest system is the one with the least median', () => {
+test('the slowest system is the one with the lowest median', () => {
   const results = new Results(directory, circumstances)
   for (const [i, value] of [10, 90, 20].entries()) results.add('w1-16k', round(i, 'chronik', value))
   for (const [i, value] of [30, 40, 5].entries()) results.add('w1-16k', round(i, 'kafka', value))
@@ -46,13 +46,13 @@ test('the slowest system is the one with the least median', () => {
   assert.throws(() => results.slowest('w2', 'megabytesPerSecond'), /measure w2 first/)
 })
 
-test('a ratio above 1 means that we are better, whichever way that is', () => {
+test('a ratio above 1 means that Chronik is better, whether higher or lower values win', () => {
   assert.equal(ratioOf('megabytesPerSecond', 30, 10), 3)
   assert.equal(ratioOf('p99Ms', 10, 30), 3)
   assert.equal(median([4, 1, 3, 2]), 2.5)
 })
 
-test('the report shows medians, spread, ratios and limits, and a plot beside it', () => {
+test('the report shows medians, spread, ratios, limits and a plot', () => {
   const results = new Results(directory, circumstances)
   for (const [i, value] of [30, 60, 45].entries()) results.add('w1-16k', round(i, 'chronik', value))
   for (const [i, value] of [15, 14, 16].entries()) results.add('w1-16k', round(i, 'kafka-flush', value))

@@ -1,12 +1,11 @@
-// The results of one run, as data: a file for each workload, and one that says under which circumstances they were measured. A run that
-// was interrupted goes on where it stopped.
+// Stores the results of a run: one file per workload, and one with the measurement conditions. An interrupted run resumes from them.
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { type FigureName, type Figures, median } from './figures.ts'
 import type { SystemName } from './systems/systems.ts'
 
-/** What must be the same for all results that stand side by side. */
+/** The conditions that must be equal for results to be comparable. */
 export interface Circumstances {
   readonly hardware: string
   readonly warmupSeconds: number
@@ -23,13 +22,13 @@ export interface Limits {
 export interface Round {
   readonly round: number
   readonly system: SystemName
-  /** What it was measured at. */
+  /** The commit that was measured. */
   readonly commit: string
   readonly at: string
   readonly figures: Figures
-  /** Measured just before. */
+  /** Disk and loopback throughput, measured just before the round. */
   readonly limits: Limits
-  /** The cores that anything took meanwhile, clients and servers included. */
+  /** The average number of busy cores on the whole machine, including clients and servers. */
   readonly busyCores: number
 }
 
@@ -39,7 +38,7 @@ export class Results {
   readonly directory: string
   readonly circumstances: Circumstances
 
-  /** Fails where results of other circumstances are. */
+  /** Throws if the directory holds results that were measured under other conditions. */
   constructor(directory: string, circumstances: Circumstances) {
     this.directory = directory
     this.circumstances = circumstances
@@ -77,7 +76,7 @@ export class Results {
     writeFileSync(this.#file(workload), `${JSON.stringify(all, null, 1)}\n`)
   }
 
-  /** The least of the systems' medians. */
+  /** Returns the lowest median among the systems. */
   slowest(workload: string, figure: FigureName): number {
     const bySystem = Map.groupBy(this.rounds(workload), ({ system }) => system)
     const medians = [...bySystem.values()].map((rounds) => median(valuesOf(rounds, figure)))

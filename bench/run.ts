@@ -1,12 +1,12 @@
-// `npm run bench [workload…]`: how fast Chronik is compared with Apache Kafka, in the standard workloads or those named. Every system
-// starts fresh on the same machine and disk, in turns, and is measured with the same clients; what the disk and loopback can do is
-// measured in between. Goes on where it was interrupted.
+// `npm run bench [workload…]`: compares Chronik with Apache Kafka in the standard workloads, or in the named ones. The systems take
+// turns, each starting fresh on the same machine and disk with the same clients. Disk and loopback throughput are measured in
+// between. An interrupted run resumes where it stopped.
 //   --quick           only Chronik, against the limits of the machine, in under three minutes; detects regressions
 //   --systems LIST    of chronik,kafka (default), kafka-flush (with fsync), each with the suffix -secured (TLS, SASL and ACLs),
 //                     and release (Chronik's latest)
 //   --rounds N (3)  --warmup N (5)  --seconds N (8)  --limit-seconds N (1)  --backlog MB (1000)
-//   --out DIRECTORY   of the results (docs/reference/benchmarks)    --report    only regenerates the report
-//   --directory D     where data go: the disk that is measured     --port P     the first of the 120 ports that the servers use
+//   --out DIRECTORY   for the results (docs/reference/benchmarks)    --report    only regenerates the report
+//   --directory D     for the data, on the disk to measure    --port P     the first of the 120 ports that the servers use
 
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -61,7 +61,7 @@ function chosenSystems(): SystemName[] {
   })
 }
 
-/** Those that were asked for, or the standard ones; `--quick` takes those of one node that it has time for. */
+/** Returns the named workloads, or else the standard ones. `--quick` selects short single-node workloads. */
 function chosenWorkloads(): readonly Workload[] {
   const unknown = positionals.find((name) => !workloads.some((one) => one.name === name))
   if (unknown !== undefined) {
@@ -120,7 +120,7 @@ async function runWorkload(workload: Workload, results: Results, commit: string)
       .filter((system) => !results.has(workload.name, round, system))
     if (missing.length === 0) continue
     const limits = await measureLimits()
-    // Who is first has the machine as the limits left it: they take turns in that, too.
+    // Alternate the order, because the first system runs right after the disk test and may be affected by it.
     const order = round % 2 === 1 ? missing : missing.toReversed()
     for (const system of order) {
       const { figures, busyCores } = await measure(workload, system, results)
@@ -152,7 +152,7 @@ async function main(): Promise<void> {
   }
 }
 
-// Whoever interrupts it does not want what it started to stay.
+// Leave no processes or files behind when the run is interrupted.
 process.once('exit', () => {
   killChildren()
   rmSync(directory, { recursive: true, force: true })

@@ -1,4 +1,4 @@
-// What a workload works with: one system, fresh on the disk that is measured, and what it costs the machine while it runs.
+// The environment of a workload: one freshly started system on the measured disk, and its resource usage.
 
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -21,9 +21,9 @@ export interface StageOptions {
   readonly portBase: number
   readonly warmupSeconds: number
   readonly seconds: number
-  /** Of a backlog that a workload reads or recovers. */
+  /** The size of the backlog that a workload reads or recovers. */
   readonly backlogMegabytes: number
-  /** The least median of the systems in another workload. */
+  /** Returns the lowest median among the systems in another workload. */
   slowest(workload: string, figure: FigureName): number
 }
 
@@ -33,7 +33,7 @@ export interface Costs {
 }
 
 const LED_MS_MAX = 300_000
-/** Kafka names leaders a moment before all of its nodes take writes for them. */
+/** Kafka reports leaders shortly before all of them accept writes. */
 const SETTLE_MS = 2_000
 
 export class Stage {
@@ -65,7 +65,7 @@ export class Stage {
     this.#access = await this.withCluster((cluster) => makeAccess(cluster, place))
   }
 
-  /** How the clients get in that are measured. */
+  /** The connection settings for the measured clients. */
   get access(): MeasuredAccess {
     return this.#access ?? { bootstrap: this.bootstrap }
   }
@@ -78,7 +78,7 @@ export class Stage {
     return this.createTopics([name], partitions)
   }
 
-  /** Each with up to three replicas; resolves with the milliseconds until every partition was led. */
+  /** Creates topics with up to three replicas. Returns the milliseconds until every partition had a leader. */
   createTopics(names: readonly string[], partitions: number): Promise<number> {
     const replicationFactor = Math.min(this.options.nodes, 3)
     return this.withCluster(async (cluster) => {
@@ -99,7 +99,7 @@ export class Stage {
     return withClusterAt(nodeEnv(), this.bootstrap, use, { requestTimeoutMs: 120_000 })
   }
 
-  /** What the servers spend while `act` runs, and the most memory that they have had so far. */
+  /** Returns the servers' CPU time while `act` runs, and their peak memory so far. */
   async measured<T>(act: () => Promise<T>): Promise<{ readonly result: T; readonly costs: Costs }> {
     const before = this.#cpuSeconds()
     const result = await act()
@@ -127,11 +127,11 @@ export class Stage {
   async close(): Promise<void> {
     await this.processes.close()
     rmSync(this.#home, { recursive: true, force: true })
-    execFileSync('sync') // what is left to write is not the next one's load
+    execFileSync('sync') // so that dirty pages do not slow down the next system
   }
 }
 
-/** Everything that is read next comes from the disk. */
+/** Forces subsequent reads to come from the disk. */
 export function dropPageCache(): void {
   execFileSync('sync')
   try {

@@ -1,9 +1,9 @@
-// Storage by itself, on the real disk, beside what the disk can do in the same run:
+// Benchmarks the storage engine alone on the real disk, compared with the raw disk in the same run:
 //
 //   node bench/storage.ts [--seconds 5] [--directory PATH]
 //
-// Prints durable MB/s of one log with 1 MB appends (the direct path) interleaved with raw 1 MB write + fdatasync to a
-// growing file, durable appends/s over 256 logs at 1 KB, and commit groups/s of single small appends.
+// Prints durable MB/s of one log with 1 MB appends (the direct path) interleaved with raw 1 MB write + fdatasync to a growing file,
+// durable appends/s over 256 logs at 1 KB, and commit groups/s of single small appends.
 
 import { mkdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,4 +1,4 @@
-// Starts the console in the page that the node served.
+// The entry point of the web console.
 
 import { render } from 'preact'
 import { Api } from './api/client.ts'
@@ -19,7 +19,7 @@ const done = new Notice()
 const arrival = saidOnArrival()
 const root = document.getElementById('app')
 if (root === null) throw new Error('the page has no place for the console')
-// Where it is not known who is there, every view would ask in vain.
+// Load the session first, because every view's requests would fail if a login is required.
 await login.recognise()
 render(
   <AppContext.Provider value={{ api, login, live, lags: new Lags(), done }}>

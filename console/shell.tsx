@@ -1,4 +1,4 @@
-// The frame around every view: where one can go, how the connection is, light or dark, and the keys.
+// The frame around every view: navigation, connection status, theme switch and keyboard shortcuts.
 
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { useApp } from './live/app.ts'
@@ -17,7 +17,7 @@ export function Shell() {
   useKeys(views, () => setHelp(true))
   const [name = 'overview', ...rest] = path
   const current = useRef<HTMLLIElement>(null)
-  // On a phone, the views stand in a line that is longer than the screen is wide.
+  // On a phone the navigation is a row wider than the screen, so scroll the current item into view.
   useEffect(() => current.current?.scrollIntoView({ block: 'nearest', inline: 'center' }), [name])
   const view = views.find((one) => one.path === name)
   return (
@@ -94,7 +94,7 @@ function ConnectionLine() {
   )
 }
 
-/** Above every view: what it shows is old. */
+/** A banner that warns of stale data while the connection is lost. */
 function Silence() {
   const { live } = useApp()
   const connection = useCell(live.connection)

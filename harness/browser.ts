@@ -1,12 +1,12 @@
-// A real browser on the console of a node, without a window. What the page complains about is collected, since a page that looks right
-// may still break its own rules.
+// Drives a node's console in a headless browser. Page errors are collected, because a page that looks right may still throw or
+// violate its content security policy.
 
 import { type Browser, chromium, type Page } from 'playwright-core'
 import { runOk } from '../src/chaos/processes/process.ts'
 
 const SHOWN_MS_MAX = 10_000
 
-/** The browser contacts nothing but the pages that it is sent to. */
+/** Flags that disable the browser's background network traffic. */
 const OFFLINE = [
   '--disable-background-networking',
   '--disable-component-update',
@@ -17,12 +17,12 @@ const OFFLINE = [
   '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost',
 ]
 
-/** Chromium as Debian packages it, or whatever goes by its name. */
+/** Launches the `chromium` on the PATH, normally Debian's package. */
 export async function openBrowser(): Promise<Browser> {
   const { stdout } = await runOk('sh', ['-c', 'command -v chromium'])
   return chromium.launch({
     executablePath: stdout.toString().trim(),
-    // Chromium keeps its sandbox from root, as which builds often run.
+    // Chromium's sandbox does not work as root, and CI often runs as root.
     args: [...OFFLINE, ...(process.getuid?.() === 0 ? ['--no-sandbox'] : [])],
   })
 }

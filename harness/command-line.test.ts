@@ -7,7 +7,7 @@ import { checkNumbers, headOf } from './command-line.ts'
 const program = path.join(import.meta.dirname, '..', 'verify', 'cluster', 'run.ts')
 const run = (...args: string[]) => spawnSync(process.execPath, [program, ...args], { encoding: 'utf8' })
 
-test('the head of a program is its help', () => {
+test("a program's header comment is its help", () => {
   const { status, stdout } = run('--help')
   assert.equal(status, 0)
   assert.match(stdout, /^Real failures/)
@@ -15,14 +15,14 @@ test('the head of a program is its help', () => {
   assert.equal(headOf('// one\n//\n//   two\n\n// not this\nimport'), 'one\n\n  two')
 })
 
-test('an option that does not exist is said, without a stack', () => {
+test('an unknown option is reported without a stack trace', () => {
   const { status, stderr } = run('--scenery')
   assert.equal(status, 2)
   assert.match(stderr, /^Unknown option '--scenery'/)
   assert.doesNotMatch(stderr, /\n {4}at /)
 })
 
-test('an option that counts takes nothing but a number', () => {
+test('a numeric option accepts only numbers', () => {
   const string = { type: 'string' } as const
   const config = { options: { seeds: string, jobs: { ...string, default: '2' }, only: string } }
   const check = (values: object): void => checkNumbers('--seeds N, --only NAME', config, values)

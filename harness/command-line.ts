@@ -1,12 +1,11 @@
-// How the programs around `src/` read their options. What heads such a program, as a comment, is its help.
+// Option parsing for the programs outside `src/`. A program's header comment is its help text.
 
 import { readFileSync } from 'node:fs'
 import { parseArgs, type ParseArgsConfig } from 'node:util'
 
 /**
- * As `parseArgs`, of what the process was given. `file` is the program's own. With --help it prints the comment that heads the file;
- * what can't be understood ends the process with 2 and says why. An option that the comment calls `--name N`, or whose default is a number,
- * takes nothing else.
+ * Parses the process's arguments like `parseArgs`. `file` is the calling program, whose header comment --help prints. Invalid
+ * arguments print an error and exit with 2. An option must be numeric if the help shows it as `--name N` or its default is a number.
  */
 export function commandLine<const T extends ParseArgsConfig>(file: string, config: T): ReturnType<typeof parseArgs<T>> {
   const given = process.argv.slice(2)
@@ -26,7 +25,7 @@ export function commandLine<const T extends ParseArgsConfig>(file: string, confi
   }
 }
 
-/** The comment that a source begins with, as text. */
+/** Returns the text of a source file's header comment. */
 export function headOf(source: string): string {
   const lines = source.split('\n')
   const end = lines.findIndex((line) => !line.startsWith('//'))

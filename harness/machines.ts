@@ -33,7 +33,7 @@ export async function machines(t: TestContext, commonFlags: string) {
       `--data-dir ${root}/${machine} --kafka ${at('kafka', machine)} --http ${at('http', machine)} ${flags}`,
       program,
     )
-  /** Runs a command in `root`, and returns its output. It must succeed. */
+  /** Runs a `chronik` command in `root` and returns its output. Throws if it fails. */
   const chronik = async (line: string, env: Record<string, string> = {}, input = ''): Promise<string> => {
     const running = runOk(CHRONIK, line.split(' '), { env, input, cwd: root, timeoutMs: 600_000 })
     const { stdout } = await running.catch((cause: unknown) => {

@@ -1,4 +1,5 @@
-// How a suite ends on a machine that can't run it: never as a pass. `npm run verify` reports the last line of output as the reason.
+// Ends a suite that can't run on this machine, so that it never counts as passed. `npm run verify` reports the last line of output as
+// the reason.
 
 import { spawnSync } from 'node:child_process'
 

@@ -5,5 +5,5 @@ import path from 'node:path'
 export const ROOT = path.resolve(import.meta.dirname, '..')
 export const CHRONIK = path.join(ROOT, 'bin/chronik')
 
-/** A place for what is downloaded or built once and kept between runs. */
+/** Returns a path for downloads and build results that are kept between runs. */
 export const cachePath = (name: string): string => path.join(ROOT, '.cache', name)

@@ -19,7 +19,7 @@ test('a program responds line by line until it is killed with its group', async 
   await assert.rejects(nextLine(), /ended with SIGKILL/)
 })
 
-test('a wait goes on after false and undefined, and names what timed out', async () => {
+test('`waitFor` keeps polling on false and undefined, and names what timed out', async () => {
   const results = [0, undefined, false]
   assert.equal(await waitFor('zero', 60_000, () => results.pop(), 0), 0)
   await assert.rejects(

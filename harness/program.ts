@@ -1,5 +1,5 @@
-// A program that runs in the background: a node, a foreign server or a client. None outlives this process.
-// A command that only has to finish is run with `run` or `runOk` of src/chaos/processes/process.ts instead.
+// A background program: a node, a third-party server or a client. It never outlives this process. To run a command to completion, use
+// `run` or `runOk` of src/chaos/processes/process.ts instead.
 
 import { type ChildProcess, spawn, type SpawnOptions } from 'node:child_process'
 import { closeSync, openSync, readFileSync } from 'node:fs'
@@ -15,7 +15,7 @@ export interface ProgramOptions extends Pick<SpawnOptions, 'cwd' | 'uid' | 'gid'
   readonly group?: boolean
   /** Output is appended to this file instead of being collected. */
   readonly logFile?: string
-  /** Standard error is also copied to ours. */
+  /** Also copies the program's standard error to this process's. */
   readonly echo?: boolean
 }
 
@@ -31,7 +31,7 @@ const TAIL_LENGTH = 4000
 const running = new Set<Program>()
 process.once('exit', killAll)
 
-/** For a test file's `after`: what a failed test left running must not hold up the others. */
+/** Kills every running program. Call it in a test file's `after`, so that a failed test's leftovers do not block other tests. */
 export function killAll(): void {
   for (const program of running) program.signal('SIGKILL')
 }
@@ -44,12 +44,12 @@ export function userEnvironment(added: NodeJS.ProcessEnv = {}): NodeJS.ProcessEn
 
 export class Program {
   readonly child: ChildProcess
-  /** Resolves when the output is complete, so only after the children that share it have ended too. */
+  /** Resolves when the output streams close, which includes waiting for child processes that inherited them. */
   readonly ended: Promise<Exit>
   hasEnded = false
   stdout = ''
   stderr = ''
-  /** Both streams, interleaved. */
+  /** Standard output and standard error, interleaved. */
   output = ''
   readonly #options: ProgramOptions
 
@@ -92,7 +92,7 @@ export class Program {
     )
   }
 
-  /** As `waitFor`, but fails at once if the program ends first. */
+  /** Like `waitFor`, but fails immediately if the program exits first. */
   until<T>(what: string, probe: Probe<T>, { timeoutMs = WAIT_MS_MAX, pollMs = 1000 } = {}): Promise<T> {
     const probeWhileRunning = async () => {
       const { hasEnded } = this
@@ -109,7 +109,7 @@ export class Program {
     return this
   }
 
-  /** Waits until a Chronik node serves. */
+  /** Waits until a Chronik node logs that it is ready. */
   ready(): Promise<this> {
     return this.says(/is ready/)
   }

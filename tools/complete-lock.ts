@@ -1,6 +1,6 @@
-// Completes package-lock.json after `npm install`: `npm run complete-lock`. Where a platform's optional package can't be had
-// at that moment, npm leaves it out of the lock, and `npm ci` then refuses that lock on every machine. The missing entries
-// follow from the package that names them, but for their checksum.
+// `npm run complete-lock`: completes package-lock.json after `npm install`. npm omits a platform's optional package if it is
+// unavailable at that moment, and `npm ci` then rejects the lock file on every machine. The missing entries are derived from the
+// package that depends on them, without a checksum.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -17,7 +17,7 @@ export interface Lock {
   readonly packages: Readonly<Record<string, LockEntry>>
 }
 
-/** Optional packages that are named and have no entry: name, exact version, and who names them. */
+/** Returns the optional dependencies that have no lock entry, each with its exact version and its dependent. */
 export function missingFromLock(
   lock: Lock,
 ): { readonly name: string; readonly version: string; readonly from: LockEntry }[] {
@@ -44,7 +44,7 @@ export function completeLock(lock: Lock): Lock {
   return { ...lock, packages: Object.fromEntries(sorted) as Lock['packages'] }
 }
 
-/** Platform packages are named `…-<os>-<cpu>-<libc>`, the last part where it matters. */
+/** Parses a platform package's name, `…-<os>-<cpu>-<libc>`, in which the libc part is optional. */
 function platformOf(name: string): { os: string[]; cpu: string[]; libc?: string[] } {
   const match = /(android|darwin|freebsd|linux|openharmony|win32)-(\w+)(?:-(\w+))?$/.exec(name)
   const [, os, cpu, variant = ''] = match ?? []

@@ -1,6 +1,6 @@
-// Puts together what the container image holds, from a checkout that is built: `image.mjs amd64|arm64 SYSTEM TARGET`. SYSTEM is the
-// root of a Debian system for that processor, which gives its C library. In TARGET, `runtime` is what a new version of the program
-// has in common with the one before, and `program` the rest. Plain JavaScript without dependencies, as ops/image/Dockerfile runs it.
+// Assembles the container image's files from a built checkout: `image.mjs amd64|arm64 SYSTEM TARGET`. SYSTEM is a Debian root for
+// that architecture, which provides the C library. TARGET gets `runtime`, which rarely changes between versions, and `program`, which
+// holds the rest. Plain JavaScript without dependencies, because ops/image/Dockerfile runs it.
 
 import { execFileSync } from 'node:child_process'
 import {
@@ -25,7 +25,7 @@ import { withoutSections } from './program-file.mjs'
 
 const PROCESSORS = { amd64: 'x64', arm64: 'arm64' }
 
-/** What Node and the prebuilt part of @node-rs/crc32 load, by the package of Debian that has it. */
+/** The shared libraries that Node and the native part of @node-rs/crc32 load, by Debian package. */
 const LIBRARIES = {
   libc6: ['ld-linux-*.so.*', 'libc.so.6', 'libdl.so.2', 'libm.so.6', 'libpthread.so.0', 'librt.so.1'],
   'libgcc-s1': ['libgcc_s.so.1'],
@@ -37,7 +37,7 @@ const NOBODY = 65_534
 const SETTINGS = {
   'etc/passwd': `root:x:0:0:root:/:/sbin/nologin\nnobody:x:${NOBODY}:${NOBODY}:nobody:/:/sbin/nologin\n`,
   'etc/group': `root:x:0:\nnogroup:x:${NOBODY}:\n`,
-  // Without it, the C library asks the name server before /etc/hosts.
+  // Without this file, the C library queries DNS before /etc/hosts.
   'etc/nsswitch.conf': 'hosts: files dns\n',
 }
 
@@ -59,7 +59,7 @@ function main([architecture, system, target]) {
   write(runtime, SETTINGS)
   mkdirSync(join(runtime, 'tmp'))
   chmodSync(join(runtime, 'tmp'), 0o1777)
-  // A new volume gets the owner of the directory that it covers.
+  // A new volume inherits the owner of the directory that it is mounted over.
   const data = join(runtime, 'var', 'lib', 'chronik')
   mkdirSync(data, { recursive: true })
   chownSync(data, NOBODY, NOBODY)
@@ -70,14 +70,14 @@ function main([architecture, system, target]) {
   forgetTimes(target)
 }
 
-/** The pinned one. It is installed where the image is for a processor like this machine's. */
+/** Adds the pinned Node. It is already installed if the image is for this machine's architecture. */
 function addNode(target, cpu) {
   const { version } = JSON.parse(readFileSync(join('node_modules', 'node', 'package.json'), 'utf8'))
   const name = `node-linux-${cpu}`
   let from = join('node_modules', 'node', 'node_modules', name)
   if (!existsSync(from)) {
     const place = mkdtempSync(join(tmpdir(), 'node-'))
-    // Unforced, npm installs no package for another processor.
+    // npm installs a package for another architecture only with --force.
     npm(place, cpu, 'install', '--force', '--prefix', place, `${name}@${version}`)
     from = join(place, 'node_modules', name)
   }
@@ -87,7 +87,7 @@ function addNode(target, cpu) {
   copy(join(from, 'LICENSE'), join(target, 'usr', 'share', 'doc', 'node', 'copyright'))
 }
 
-/** With what Debian says of them: their licences, and for scanners of images, which versions they are. */
+/** Adds the shared libraries, with their licences and the Debian package metadata that image scanners read. */
 function addLibraries(target, system) {
   const [status, release] = ['var/lib/dpkg/status', 'etc/os-release'].map((name) =>
     readFileSync(join(system, name), 'utf8'),
@@ -105,11 +105,11 @@ function addLibraries(target, system) {
     const licence = realpathSync(join(system, 'usr', 'share', 'doc', name, 'copyright'))
     copy(licence, join(target, 'usr', 'share', 'doc', name, 'copyright'))
   }
-  // Programs for x86-64 name their loader there.
+  // x86-64 binaries expect their dynamic loader in /lib64.
   symlinkSync('lib', join(target, 'lib64'))
 }
 
-/** The package with its dependencies, without what is for developers. */
+/** Adds the package and its production dependencies. */
 function addProgram(target, cpu) {
   const place = join(target, 'opt', 'chronik')
   for (const name of ['LICENSE', 'NOTICE', 'package.json', 'package-lock.json', 'dist']) {
@@ -121,16 +121,16 @@ function addProgram(target, cpu) {
       rmSync(join(place, name), { recursive: true, force: true })
     }
   }
-  // The program holds what it uses of zod. The others are the sources of these packages' `dist`, and a build for browsers.
+  // Remove unneeded files: zod is bundled, and the others are package sources and a browser build.
   for (const name of ['zod', 'ajv/lib', 'ajv-draft-04/src', 're2js/build/index.umd.js']) {
     rmSync(join(place, 'node_modules', name), { recursive: true })
   }
-  // Messages name pages of the manual.
+  // Include the manual, because messages refer to its pages.
   for (const page of globSync('docs/**/*.md', { exclude: ['docs/decisions'] })) copy(page, join(place, page))
   addCommand(target, place)
 }
 
-/** The launcher is a script for a shell, and there is none: here the program itself is executed, with the same flags for Node. */
+/** The image has no shell for the launcher script, so the program is executed directly, with the same Node flags. */
 function addCommand(target, place) {
   const [flags] = /--max-\S+/.exec(readFileSync(join('bin', 'chronik'), 'utf8'))
   const program = join(place, 'dist', 'cli', 'main.js')
@@ -166,7 +166,7 @@ function npm(cwd, cpu, ...args) {
   })
 }
 
-/** So the same sources give the same layers. */
+/** Resets all file times, so that the same sources produce identical layers. */
 function forgetTimes(target) {
   for (const name of readdirSync(target, { recursive: true })) lutimesSync(join(target, name), 0, 0)
 }

@@ -1,15 +1,14 @@
-// Installs what the lock file names, and says meanwhile how far it is. Plain JavaScript without dependencies, as tools/run.mjs,
-// which calls it.
+// Installs the lock file's dependencies and shows the progress. Plain JavaScript without dependencies, like its caller tools/run.mjs.
 
 import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, lstatSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 
 const PROGRESS_MS = 250
-/** Where no terminal shows the progress in place, lines must not become many. */
+/** Without a terminal, each progress update is a new line, so updates are less frequent. */
 const PROGRESS_LINE_MS = 15_000
 
-/** What to do about the errors of npm that people meet; it names each by its code. */
+/** Advice for common npm errors, matched by error code. */
 const ADVICE = [
   [
     /ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ERR_SOCKET_TIMEOUT|EIDLETIMEOUT/,
@@ -21,7 +20,7 @@ const ADVICE = [
   [/E40[13]/, 'the registry asks for a login: look at `npm config get registry`, then try again'],
 ]
 
-/** Does nothing where everything is there. */
+/** Installs the dependencies, unless they already match the lock file. */
 export async function install({ root, pinnedNode, say, fail }) {
   const modules = join(root, 'node_modules')
   const wanted = readPackages(join(root, 'package-lock.json'))
@@ -55,7 +54,7 @@ function readPackages(lock) {
   return JSON.parse(readFileSync(lock, 'utf8')).packages
 }
 
-/** What differs between the lock file and what is installed; undefined when nothing does. */
+/** Describes how the installed packages differ from the lock file, or returns undefined if they match. */
 function staleness(modules, wanted, pinnedNode) {
   const lock = join(modules, '.package-lock.json')
   if (!existsSync(lock)) return 'nothing is installed'
@@ -68,7 +67,7 @@ function staleness(modules, wanted, pinnedNode) {
   return undefined
 }
 
-/** Runs it with `progress()` as the last line; the errors of npm, and of the build that it runs at the end, stay above. */
+/** Runs `npm ci` with `progress()` as the last line. Errors from npm and from its final build step are printed above it. */
 function npmCi(progress) {
   const { stderr } = process
   const args = ['ci', '--no-audit', '--no-fund', '--loglevel=error']
@@ -101,8 +100,8 @@ function npmCi(progress) {
 }
 
 /**
- * npm may be told to run no install scripts. That of the runtime's package only fetches another package, which has none, and links the
- * program out of it.
+ * Fetches the Node runtime when npm is configured to skip install scripts. The `node` package's script only downloads a platform
+ * package, which has no script of its own, and links its binary.
  */
 function fetchRuntime({ modules, pinnedNode, runtime, say }) {
   say(`npm ran no install scripts, so ${runtime} is fetched by itself …`)

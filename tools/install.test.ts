@@ -1,4 +1,4 @@
-// What a person sees while the first `npm start` installs: tools/install.mjs, with an npm that a test plays.
+// Tests the output of tools/install.mjs during the first `npm start`, with a fake npm.
 
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
@@ -9,7 +9,7 @@ import { type TestContext, test } from 'node:test'
 
 const installer = JSON.stringify(join(import.meta.dirname, 'install.mjs'))
 
-/** Runs the installer in a checkout with one dependency besides the runtime; `npm` is the shell script that npm is. */
+/** Runs the installer in a checkout with one dependency besides the runtime. `npm` is the fake npm's shell script. */
 function install(context: TestContext, npm: string) {
   const root = mkdtempSync(join(tmpdir(), 'chronik-install-'))
   context.after(() => rmSync(root, { recursive: true }))
@@ -37,7 +37,7 @@ function install(context: TestContext, npm: string) {
 
 const linked = 'mkdir -p node_modules/node/bin; touch node_modules/node/bin/node'
 
-test('it says what it installs and why, and then nothing more', (context) => {
+test('the installer says what it installs and why, and nothing else', (context) => {
   const { status, stderr, again } = install(context, `INSTALL\n${linked}`)
   assert.match(
     stderr,
@@ -47,7 +47,7 @@ test('it says what it installs and why, and then nothing more', (context) => {
   assert.equal(again().stderr, '')
 })
 
-test('an error of npm stays visible, and what to do about it follows', (context) => {
+test('an npm error stays visible and is followed by advice', (context) => {
   const error = 'npm error code ECONNREFUSED\nnpm error connect 127.0.0.1:21999'
   const { status, stderr } = install(context, `printf '${error}\\n' >&2; exit 1`)
   assert.ok(stderr.includes(`\n${error}\nchronik: npm can’t reach its registry: `), stderr)
@@ -56,7 +56,7 @@ test('an error of npm stays visible, and what to do about it follows', (context)
   assert.match(strange.stderr, /npm error nobody knows\nchronik: npm could not install; /)
 })
 
-test('the runtime comes also where npm runs no install scripts', (context) => {
+test('the runtime is installed even if npm runs no install scripts', (context) => {
   const script = `require('fs').mkdirSync('bin'); require('fs').writeFileSync('bin/node', '')`
   const { status, stderr } = install(
     context,
@@ -66,7 +66,7 @@ test('the runtime comes also where npm runs no install scripts', (context) => {
   assert.equal(status, 0)
 })
 
-test('where it does not come, the installation has failed', (context) => {
+test('the installation fails if the runtime cannot be fetched', (context) => {
   const { status, stderr } = install(context, 'INSTALL')
   assert.match(stderr, /and yet the pinned runtime is not installed; what it said is above\n$/)
   assert.equal(status, 1)

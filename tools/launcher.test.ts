@@ -1,4 +1,4 @@
-// The front doors, as a person uses them: bin/chronik and tools/run.mjs.
+// Tests the entry points bin/chronik and tools/run.mjs from a user's point of view.
 
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
@@ -17,7 +17,7 @@ function run(program: string, ...args: string[]) {
   return { status, stdout, stderr }
 }
 
-test('bin/chronik runs from anywhere, also through a link to a link', () => {
+test('bin/chronik runs from any directory, even through a chain of symlinks', () => {
   symlinkSync(join(root, 'bin', 'chronik'), join(folder, 'one'))
   symlinkSync('one', join(folder, 'two'))
   for (const program of [join(root, 'bin', 'chronik'), './one', './two']) {
@@ -26,7 +26,7 @@ test('bin/chronik runs from anywhere, also through a link to a link', () => {
   }
 })
 
-test('a checkout whose sources are newer than what was built runs them, and says nothing of it', () => {
+test('a checkout silently runs its sources if they are newer than the build', () => {
   const checkout = join(folder, 'checkout')
   for (const name of ['bin', 'src/cli', 'dist/cli']) mkdirSync(join(checkout, name), { recursive: true })
   cpSync(join(root, 'bin', 'chronik'), join(checkout, 'bin', 'chronik'))
@@ -34,10 +34,10 @@ test('a checkout whose sources are newer than what was built runs them, and says
   writeFileSync(join(checkout, 'dist/cli/main.js'), "console.log('built')")
   writeFileSync(join(checkout, 'dist/.stamp'), '')
   writeFileSync(join(checkout, 'src/cli/main.ts'), "console.log('sources')")
-  // More of them than a pipe takes at once.
+  // Enough file names to overflow a pipe buffer.
   for (let i = 0; i < 2_000; i++) writeFileSync(join(checkout, 'src', `${i}-${'x'.repeat(80)}.ts`), '')
   const program = join(checkout, 'bin', 'chronik')
-  // As many programs start others.
+  // Ignore SIGPIPE, as many parent processes do.
   const started = () => run('/bin/sh', '-c', `trap '' PIPE; exec '${program}'`)
   utimesSync(join(checkout, 'dist/.stamp'), 1, 1)
   assert.deepEqual(started(), { status: 0, stdout: 'sources\n', stderr: '' })
@@ -46,7 +46,7 @@ test('a checkout whose sources are newer than what was built runs them, and says
   assert.deepEqual(started(), { status: 0, stdout: 'built\n', stderr: '' })
 })
 
-test('its exit code is the command line’s: 0 done, 2 asked wrongly', () => {
+test("the launcher returns the command's exit code: 0 for success, 2 for a usage error", () => {
   const program = join(root, 'bin', 'chronik')
   assert.equal(run(program, '--help').status, 0)
   const none = run(program)
@@ -57,7 +57,7 @@ test('its exit code is the command line’s: 0 done, 2 asked wrongly', () => {
   assert.match(unknown.stderr, /there is no command "strat"/)
 })
 
-/** As an older Node would: another version, and `node:module` without the names that came later. */
+/** Simulates an older Node: a lower version, and `node:module` without the newer exports. */
 const olderNode = `
 import { registerHooks } from 'node:module'
 Object.defineProperty(process, 'version', { value: 'v20.0.0' })
@@ -68,7 +68,7 @@ registerHooks({
 })
 `
 
-test('an older Node gives way to the one that is installed, and stumbles over no name that it lacks', () => {
+test('an older Node hands over to the installed one, without failing on a missing export', () => {
   const preload = join(folder, 'older-node.mjs')
   writeFileSync(preload, olderNode)
   const main = join(root, 'src', 'cli', 'main.ts')
@@ -76,7 +76,7 @@ test('an older Node gives way to the one that is installed, and stumbles over no
   assert.deepEqual([status, stdout, stderr], [0, `${version}\n`, ''])
 })
 
-test('an unknown task is refused with those that there are', () => {
+test('an unknown task is rejected with a list of the available ones', () => {
   const { status, stderr } = run(process.execPath, join(root, 'tools', 'run.mjs'), 'nonsense')
   assert.equal(status, 1)
   assert.match(stderr, /unknown task "nonsense"; there are: ready, test/)
@@ -90,7 +90,7 @@ test('a selection of tests that matches nothing fails', () => {
 
 test('the task’s exit code is passed on', () => {
   const env = { ...process.env }
-  // Else the inner runner would take itself for a part of this one.
+  // Otherwise the inner test runner would act as a child of this one.
   delete env['NODE_TEST_CONTEXT']
   const args = [join(root, 'tools', 'run.mjs'), 'test', '--test-name-pattern=none such', 'nearest']
   assert.equal(spawnSync(process.execPath, args, { env }).status, 0)

@@ -1,5 +1,5 @@
-// The one table of rooms and who may import whom: each room imports only from rooms in earlier rows; rooms of one row
-// never import each other. `tidy.ts` checks the real import graph against it.
+// The module layers. A module may import only from modules in earlier rows, never from its own row. `tidy.ts` checks the real import
+// graph against this table.
 
 export const layers: readonly (readonly string[])[] = [
   ['base'],
@@ -21,17 +21,17 @@ export const layers: readonly (readonly string[])[] = [
 
 export const rooms: readonly string[] = layers.flat()
 
-/** `raft` is a pure state machine: of the rooms to its left it may use `base` alone. */
+/** Modules with stricter rules than their row. `raft`, a pure state machine, and `protocol` may import only `base`. */
 const narrower: Readonly<Record<string, readonly string[]>> = { raft: ['base'], protocol: ['base'] }
 
-/** The rooms that `room` may import from, itself left out. */
+/** Returns the other modules that this module may import from. */
 export function mayImport(room: string): readonly string[] {
   const row = layers.findIndex((names) => names.includes(room))
   if (row < 0) throw new Error(`no room is named ${room}`)
   return narrower[room] ?? layers.slice(0, row).flat()
 }
 
-/** The folders beside the product, and which other folders each may import. What two of them need belongs in `harness`. */
+/** The top-level folders outside `src`, and which other folders each may import. Code that two of them need belongs in `harness`. */
 export const outside: Readonly<Record<string, readonly string[]>> = {
   harness: ['src'],
   bench: ['src', 'harness'],
@@ -40,5 +40,5 @@ export const outside: Readonly<Record<string, readonly string[]>> = {
   verify: ['src', 'harness'],
 }
 
-/** Where the real world is allowed: the adapters behind the ports, and what starts and breaks real processes. */
+/** The folders that may use real I/O, clocks and randomness: the environment adapters, and the chaos tool. */
 export const openToWorld: readonly string[] = ['src/env/node', 'src/chaos']

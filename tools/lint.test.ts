@@ -1,5 +1,5 @@
-// Shows that the linter can fail: each rule that carries weight finds bad code that is planted for it, and a clock, randomness, a
-// timer or I/O is found in every room. The repository itself is linted by `npm run check`.
+// Shows that the linter can fail: each important rule reports planted bad code, and direct use of clocks, randomness, timers or I/O
+// is reported in every module. `npm run check` lints the repository itself.
 
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
@@ -20,7 +20,7 @@ const globalsOfTheWorld =
   `Atomics Date FinalizationRegistry MessageChannel WeakRef WebSocket clearImmediate clearInterval clearTimeout crypto fetch
   globalThis performance process queueMicrotask setImmediate setInterval setTimeout`.split(/\s+/)
 
-/** Each line reaches for the world, in the way of which the rule knows. */
+/** Lines that bypass the environment, each with the rule that must report it. */
 const worldLines: readonly (readonly [rule: string, line: string])[] = [
   ...modulesOfTheWorld.map((name) => ['no-restricted-imports', `import 'node:${name}'`] as const),
   ['no-restricted-imports', "import { randomBytes } from 'node:crypto'"],
@@ -36,7 +36,7 @@ const worldLines: readonly (readonly [rule: string, line: string])[] = [
 ]
 const worldText = worldLines.map(([, line]) => `${line}\n`).join('')
 
-/** The command line is a process. */
+/** The CLI may use `process`. */
 const isAllowed = (folder: string, line: string): boolean => folder === 'src/cli' && line.endsWith('= process')
 
 /** Bad code by the rule that must report it. */
@@ -69,7 +69,7 @@ describe('the linter', { timeout: 60_000 }, () => {
     ...Object.fromEntries(Object.entries(offences).map(([rule, text]) => [`src/base/${rule}.ts`, text])),
     'src/storage/world.test.ts': worldText,
   }
-  /** What it says, one complaint a line: `path:line:column: text [Error/plugin(rule)]`. */
+  /** The linter's output, one diagnostic per line: `path:line:column: text [Error/plugin(rule)]`. */
   let said: readonly string[] = []
 
   before(() => {
@@ -98,7 +98,7 @@ describe('the linter', { timeout: 60_000 }, () => {
   }
 
   for (const at of closed) {
-    test(`finds whatever reaches for the world in ${at}`, () => {
+    test(`reports direct use of I/O, clocks and randomness in ${at}`, () => {
       const missed = worldLines.filter(
         ([rule, line], i) => !isAllowed(at, line) && !reports(`${at}/world.ts:${i + 1}:`, rule),
       )
@@ -106,7 +106,7 @@ describe('the linter', { timeout: 60_000 }, () => {
     })
   }
 
-  test(`leaves the world to ${openToWorld.join(', ')} and to tests`, () => {
+  test(`allows I/O, clocks and randomness in ${openToWorld.join(', ')} and in tests`, () => {
     for (const path of [...openToWorld.map((at) => `${at}/world.ts`), 'src/storage/world.test.ts']) {
       assert.ok(!said.some((line) => line.startsWith(path) && line.includes('no-restricted')))
     }

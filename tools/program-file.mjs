@@ -1,11 +1,11 @@
-// Makes a program smaller by what is only there for debuggers. Plain JavaScript without dependencies, as tools/image.mjs, which uses it.
+// Strips symbols and debug information from an executable. Plain JavaScript without dependencies, like its caller tools/image.mjs.
 
 const MAGIC = 0x7f454c46
 const LOADED = 1
 
 /**
- * The program (ELF, 64 bits, little-endian) up to the last byte that a system loads. The tables of symbols and the descriptions
- * for debuggers lie behind it, and so does the list of sections, which is for linkers. As `strip` does, but for any processor.
+ * Truncates a 64-bit little-endian ELF executable after its last loaded byte, which drops the symbol tables, debug information and
+ * section headers. Like `strip`, but for any architecture.
  */
 export function withoutSections(bytes) {
   if (bytes.readUInt32BE(0) !== MAGIC || bytes[4] !== 2 || bytes[5] !== 1) {
@@ -20,7 +20,7 @@ export function withoutSections(bytes) {
     return isLoaded ? Number(bytes.readBigUInt64LE(at + 8) + bytes.readBigUInt64LE(at + 32)) : 0
   })
   const kept = Buffer.from(bytes.subarray(0, Math.max(...ends)))
-  kept.writeBigUInt64LE(0n, 40) // where the list of sections is
-  kept.fill(0, 58, 64) // the size of its entries, their number, and the one with their names
+  kept.writeBigUInt64LE(0n, 40) // e_shoff: the offset of the section headers
+  kept.fill(0, 58, 64) // e_shentsize, e_shnum and e_shstrndx
   return kept
 }

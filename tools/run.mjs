@@ -1,6 +1,6 @@
-// The front door: what `npm start`, `npm test`, `npm run check` and the others run. Plain JavaScript without
-// dependencies, because it may be started by an old Node in a fresh clone: it installs what is missing, then hands over
-// to the pinned runtime (the npm package `node`). Signals reach the task, its exit code is passed on.
+// The entry point of `npm start`, `npm test`, `npm run check` and the other scripts. Plain JavaScript without dependencies, because
+// an old Node may run it in a fresh clone: it installs what is missing, then hands over to the pinned runtime (the npm package
+// `node`). It forwards signals to the task and returns its exit code.
 
 import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
@@ -16,7 +16,7 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const pinnedNode = join(root, 'node_modules', 'node', 'bin', 'node')
 const tool = (name, path) => join(root, 'node_modules', name, path)
 
-/** Tasks that are one program, run with the arguments that follow `--`. Those that start a server as others do, built. */
+/** Tasks that run a single program, with the arguments that follow `--`. Those in `builtFirst` run the built server. */
 const programs = {
   bench: 'bench/run.ts',
   'chaos-bugs': 'verify/chaos/bugs/main.ts',
@@ -77,10 +77,7 @@ function filesUnder(directory, wanted) {
   return found.sort()
 }
 
-/**
- * Builds dist, JavaScript and types, unless it was built from exactly these sources. The old one stays until the new one is
- * whole.
- */
+/** Builds the JavaScript and types in dist, unless they are up to date. The old dist stays until the new one is complete. */
 function build({ say: aloud = false } = {}) {
   const isSource = (name) => /\.(ts|py|java)$/.test(name) && !name.endsWith('.test.ts')
   const inputs = [
@@ -122,15 +119,15 @@ function build({ say: aloud = false } = {}) {
 
 const codeFolders = ['src', 'console', 'harness', 'tools', 'verify', 'bench', 'test']
 
-/** Each batch of tests loads much of the product; Node's compile cache spares it most of that work. */
+/** Enables Node's compile cache, because each test batch loads much of the product. */
 function keepCompiled() {
   process.env.NODE_COMPILE_CACHE ??= join(root, '.cache', 'compiled')
 }
 
-/** A test that still waits after so long waits for ever: it fails with its name, and the others go on. */
+/** A test that runs this long is assumed to hang. It fails with its name, and the other tests continue. */
 const HANGS_MS = 300_000
 
-/** A simulated world is garbage soon after it is made, so a few large collections cost less than many small ones. */
+/** Simulations become garbage soon after they are created, so a few large collections cost less than many small ones. */
 const TEST_HEAP = [
   '--external-memory-accounted-in-global-limit',
   '--max-semi-space-size=64',
@@ -139,7 +136,10 @@ const TEST_HEAP = [
   '--single-threaded-gc',
 ]
 
-/** All tests that need npm alone. Arguments that name no file or folder go to the runner; the others select. */
+/**
+ * Returns the arguments that run the tests that need only npm. Flags go to the test runner, and other arguments select files or
+ * folders.
+ */
 function testArguments(args) {
   const isLong = args.includes('--long')
   const flags = args.filter((arg) => arg.startsWith('-') && arg !== '--long')
@@ -158,7 +158,7 @@ function testArguments(args) {
   return [...TEST_HEAP, '--test', ...settings, ...flags, ...batches]
 }
 
-/** What is found without running anything. */
+/** The static checks. */
 const readings = [
   ['types', [tool('typescript', 'bin/tsc'), '-p', '.']],
   ['lint', [tool('oxlint', 'bin/oxlint'), '--type-aware', '--deny-warnings']],
@@ -175,7 +175,7 @@ function check(args) {
   ])
 }
 
-/** Runs the steps up to the first that fails, and says how long each took. */
+/** Runs the steps until one fails, and prints how long each took. */
 async function inOrder(steps) {
   const lines = []
   for (const [name, command] of steps) {
@@ -194,7 +194,7 @@ async function inOrder(steps) {
 
 // Running
 
-/** Becomes the pinned runtime with these arguments where the running Node can (execve), else runs it as a child. */
+/** Replaces this process with the pinned runtime if `execve` is available, and otherwise runs it as a child. */
 function handOver(args) {
   const environment = { ...process.env, PATH: `${join(root, 'node_modules', '.bin')}:${process.env.PATH ?? ''}` }
   if (typeof process.execve === 'function') {
@@ -205,7 +205,7 @@ function handOver(args) {
   return run(args, environment)
 }
 
-/** Runs the pinned runtime; resolves to its exit code, 128 + n when signal n ended it. Signals sent to us reach it. */
+/** Runs the pinned runtime and forwards signals to it. Resolves to its exit code, or 128 + n if signal n killed it. */
 function run(args, environment = process.env) {
   return new Promise((resolve) => {
     const child = spawn(pinnedNode, args, { stdio: 'inherit', env: environment })

@@ -39,7 +39,7 @@ async function loadRunner(): Promise<Runner> {
 
 export async function runBatch(files: readonly string[]): Promise<void> {
   const { describe, trackPromises } = await loadRunner()
-  // A test may wait for an unreferenced timer, and node:test takes an empty event loop for the end of all tests.
+  // A test may wait for an unref'd timer, and node:test treats an empty event loop as the end of all tests.
   const keepAlive = setInterval(() => {}, 60_000)
   for (const file of files) {
     trackPromises(true)

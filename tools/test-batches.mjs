@@ -8,7 +8,7 @@ import { join } from 'node:path'
 /** Larger batches save little more, and the last one would keep a single core busy for long. */
 const BATCH_FILES = 60
 
-/** These take longest for each file. They go first and in small batches, so that all cores are busy until the end. */
+/** The slowest test files. They run first and in small batches, so that all cores stay busy until the end. */
 const SLOW = /^(verify|test|src\/server|src\/cli\/commands)\//
 const SLOW_BATCH_FILES = 24
 const SLOW_BATCHES_MIN = 4
@@ -28,7 +28,7 @@ export const LONG_TESTS = [
   'verify/sim/sim.test.ts',
 ]
 
-/** These count what keeps their process alive, so they have one to themselves. */
+/** These tests count the handles that keep their process alive, so each needs its own process. */
 const ALONE = ['src/env/node/node-shared-key.test.ts']
 
 /** Writes a program for each batch into `directory`, and returns their paths in the order in which to start them. */
@@ -53,7 +53,7 @@ export function writeBatches(files, directory) {
   })
 }
 
-/** Neighbours stay together, because they use the same modules. */
+/** Splits the files in order, because neighbouring files use the same modules. */
 function chunks(files, size) {
   return Array.from({ length: Math.ceil(files.length / size) }, (_, i) => files.slice(i * size, (i + 1) * size))
 }

@@ -1,4 +1,4 @@
-// The rules for the manual: links and mentions lead to pages and headings that exist, and the index lists every page.
+// Tidy rules for the manual: links and mentions must point to existing pages and headings, and the index must list every page.
 
 import { dirname, join, normalize, relative } from 'node:path/posix'
 import type { Problem, Rule, SourceFile } from './tidy.ts'
@@ -7,10 +7,10 @@ const INDEX = 'docs/README.md'
 
 const pagesOf = (files: readonly SourceFile[]): SourceFile[] => files.filter(({ path }) => path.endsWith('.md'))
 
-/** Such a page only keeps a path working that a released version prints. */
+/** A forwarding page exists only to keep a path valid that a released version prints. */
 const isForwarding = ({ text }: SourceFile): boolean => text.startsWith('# Moved\n')
 
-/** As GitHub derives it. */
+/** Returns a heading's anchor, as GitHub derives it. */
 const anchorOf = (heading: string): string =>
   heading
     .toLowerCase()
@@ -26,7 +26,10 @@ export interface Reference {
   readonly anchor: string | undefined
 }
 
-/** The pages that code names. A section is named by an anchor, or by its heading in quotes: `"Heading" in PAGE`, `PAGE, "Heading"`. */
+/**
+ * Returns the manual pages that code mentions. A section is given by an anchor or a quoted heading: `"Heading" in PAGE`, `PAGE,
+ * "Heading"`.
+ */
 export function mentionsIn(text: string): Reference[] {
   const pattern = /(?:"([^"\n]+)" in )?\b(docs\/[\w/-]+\.md)(?:#([\w-]+)|, "([^"\n]+)")?/g
   return [...text.matchAll(pattern)].map(([, before, target = '', anchor, after]) => {
@@ -47,7 +50,7 @@ function linksIn({ path, text }: SourceFile): Reference[] {
   return [...links, ...quoted.map(([, target = '']) => ({ target, anchor: undefined }))]
 }
 
-/** Undefined if the file or folder exists, and has the anchor. */
+/** Returns why the reference is broken, or undefined if its target and anchor exist. */
 export function whyBroken({ target, anchor }: Reference, files: readonly SourceFile[]): string | undefined {
   const folder = `${target.replace(/\/$/, '')}/`
   const found = files.find(({ path }) => path === target || path.startsWith(folder))

@@ -1,4 +1,4 @@
-// The house rules, checked on the repository; and on planted bad samples, so that a rule that can't fail is found out.
+// Runs the tidy rules on the repository, and on planted bad samples to prove that each rule can fail.
 
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
@@ -11,10 +11,10 @@ const root = join(import.meta.dirname, '..')
 const isText =
   /\.(ts|tsx|css|html|mts|mjs|js|jsonc?|md|toml|yaml|yml|sh|java|py|go|rs|tla|cfg|txt|tpl|service|conf)$|(^|\/)[^.]+$|(^|\/)\.[^.]+$/
 
-/** Pages show them; there is nothing in them to read. */
+/** Images can be link targets, but their contents are not checked. */
 const isPicture = /\.(png|svg)$/
 
-/** What the repository holds or is about to: files known to git and new ones that it does not ignore. */
+/** Returns the tracked files, and the untracked ones that git does not ignore. */
 function repositoryFiles(): SourceFile[] {
   const listed = existsSync(join(root, '.git'))
     ? execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], { cwd: root, encoding: 'utf8' })
@@ -40,7 +40,7 @@ const show = (problems: readonly Problem[]): string =>
 describe('the repository', () => {
   const files = repositoryFiles()
 
-  test('is read at all', () => {
+  test('has files to check', () => {
     assert.ok(files.some(({ path }) => path === 'src/base/assert.ts'))
   })
 
@@ -52,13 +52,13 @@ describe('the repository', () => {
   }
 })
 
-test('the console has sound types: it is bundled without a look at them', () => {
+test('the console type-checks, which bundling does not verify', () => {
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc')
   const { status, stdout } = spawnSync(process.execPath, [tsc, '-p', 'console'], { cwd: root, encoding: 'utf8' })
   assert.equal(status, 0, stdout)
 })
 
-/** Put together, so that this file passes the rules. */
+/** Built from parts, so that this file passes the rules itself. */
 const dynamicImport = (specifier: string): string => `const a = await import(${JSON.stringify(specifier)})\n`
 
 /** For each rule, samples that it must report. */

@@ -1,5 +1,5 @@
-// The rules of the house that can be checked by reading files, as pure functions from a tree of files to complaints. The
-// tidy test runs them on the repository, and on planted bad samples to prove that each of them can fail.
+// The project's conventions that can be checked by reading files, as pure functions from a file tree to problems. The tidy test runs
+// them on the repository, and on planted bad samples to prove that each can fail.
 
 import { dirname, join, normalize } from 'node:path/posix'
 import { type Lock, missingFromLock } from './complete-lock.ts'
@@ -16,7 +16,7 @@ export interface SourceFile {
 export interface Problem {
   readonly rule: string
   readonly path: string
-  /** From 1; 0 when the whole file is meant. */
+  /** The 1-based line number, or 0 for the whole file. */
   readonly line: number
   readonly detail: string
 }
@@ -28,7 +28,7 @@ export interface Rule {
   check(files: readonly SourceFile[]): Problem[]
 }
 
-/** Code is formatted to 120 columns; comments and long strings may go on to this. */
+/** The hard line length limit, for comments and long strings. Code is formatted to 120 columns. */
 export const columnsMax = 140
 export const linesMax = 500
 
@@ -38,7 +38,7 @@ const isSource = (path: string): boolean => path.startsWith('src/') && path.ends
 const isConsole = (path: string): boolean => /^console\/.*\.tsx?$/.test(path)
 const roomOf = (path: string): string | undefined => /^src\/([^/]+)\//.exec(path)?.[1]
 
-/** A rule about single lines. */
+/** Creates a rule that checks each line separately. */
 function lineRule(
   name: string,
   why: string,
@@ -117,13 +117,13 @@ const folders: Rule = {
     }),
 }
 
-/** Without imports, and without the world: whoever types in a browser is understood as at a terminal. */
+/** Pure modules without imports that the console shares, so that it parses input exactly as the CLI does. */
 const sharedWithBrowsers: readonly string[] = [
   'src/base/point-in-time.ts',
   'src/base/primitive-formats.ts',
   'src/admin/api-path.ts',
 ]
-/** The shapes of the HTTP API, of which types alone may be imported: nothing of the server gets into the page. */
+/** The HTTP API's definitions. The console may import only their types, so that no server code is bundled. */
 const typesForBrowsers: readonly string[] = ['src/admin/api/operation.ts', 'src/admin/api/operations.ts']
 
 const browser: Rule = {
@@ -222,7 +222,7 @@ const literalSpreads = lineRule('literal-spreads', 'layout is left to the format
 
 const sleeping = /new Promise\b.*[Tt]imers\W*\.after\(.*\bresolve\)/
 const doubling = /(Ms|_MS\w*\W?|_MS\[\w+\]) \* 2 \*\* |Math\.min\(.*(\b2 \* [\w.#]*Ms\b|Ms \* 2\b)/
-/** The utility itself; the Raft core, which may not import it; and a threshold that doubles but is no delay. */
+/** Files that may double a value: the retry utility, the Raft core, which can't import it, and one whose threshold is not a delay. */
 const mayDouble = ['src/env/retry.ts', 'src/raft/election-timer.ts', 'src/peers/disk-health.ts']
 const retries = lineRule(
   'retries',
@@ -266,7 +266,7 @@ const barrels: Rule = {
       }),
 }
 
-/** Names that several files of the product export all the same: each file of `src/cli/commands` its `command`. */
+/** Names that may be exported more than once: each file of `src/cli/commands` exports a `command`. */
 const exportedTwice: readonly string[] = ['command']
 
 const namesOnce: Rule = {

@@ -1,4 +1,4 @@
-// The program says the version of its package.
+// Checks that the version is the same everywhere that it appears.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -16,7 +16,7 @@ test('the program, its package, the lock file and the image have one version', (
   assert.equal(/image\.version="(.*)"/.exec(dockerfile)?.[1], VERSION)
 })
 
-test('the Helm chart has it, too, and installs the image of it', () => {
+test('the Helm chart has the same version, and installs the image of that version', () => {
   const chart = readFileSync(new URL('../ops/helm/chronik/Chart.yaml', import.meta.url), 'utf8')
   const versions = [...chart.matchAll(/^(?:version|appVersion): (.+)$/gm)].map(([, text]) => text)
   assert.deepEqual(versions, [VERSION, VERSION])

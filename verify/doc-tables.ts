@@ -49,7 +49,7 @@ export const PAGES = ['guides/chaos', 'internals/failures', 'internals/model', '
   join(ROOT, `docs/${name}.md`),
 )
 
-/** The page's text with its tables as the code has them. */
+/** Returns the page with its tables regenerated from the code. */
 export function withTables(page: string): string {
   return page.replaceAll(place, (_, begin: string, name: string, end: string) => {
     const table = tables[name]

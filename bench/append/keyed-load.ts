@@ -109,7 +109,7 @@ export class KeyedLoad {
     this.#cluster.close()
   }
 
-  /** The nodes get their requests at different moments, as from a producer whose linger expires for each node separately. */
+  /** Staggers the requests to the nodes, like a producer whose linger expires for each node separately. */
   async #produceAtRate(index: number, appends: number): Promise<void> {
     const stepMs = (1000 * this.#options.perRequest) / this.#options.rate
     const inFlight: Promise<void>[] = []

@@ -12,7 +12,7 @@ import { profileAllocations, profileCpu } from './profiles.ts'
 
 interface Start {
   readonly kind: 'start'
-  /** The nodes of this process. */
+  /** The ids of the nodes that this process runs. */
   readonly ids: readonly number[]
   readonly nodes: number
   /** The Kafka ports come first, then the Raft ports. */

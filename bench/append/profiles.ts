@@ -1,4 +1,4 @@
-// Profiles of this process, printed as the modules and functions with the largest shares. Each function returns what ends its profile.
+// Profiles this process and prints the most expensive modules and functions. Each function returns a callback that ends its profile.
 
 import { writeFileSync } from 'node:fs'
 import { type HeapProfiler, type Runtime, Session } from 'node:inspector/promises'
@@ -36,7 +36,7 @@ export async function profileAllocations(): Promise<() => Promise<void>> {
   }
 }
 
-/** What a built-in function allocates counts for its caller. */
+/** Allocations of a built-in function are attributed to its caller. */
 function allocationsOf(
   { callFrame, selfSize, children }: HeapProfiler.SamplingHeapProfileNode,
   caller: Runtime.CallFrame,

@@ -11,25 +11,25 @@ export interface Latency {
 }
 
 export interface Driven {
-  /** In all, with the warm-up. */
+  /** All acknowledged records, including those of the warm-up. */
   readonly acknowledged: number
   readonly failed: number
-  /** Acknowledged and not read back, where there were consumers. */
+  /** Records that were acknowledged but not consumed, if the run had consumers. */
   readonly unread: number
-  /** Measured records that had no acknowledgement when the patience ended. The latencies are then the least that they can be. */
+  /** Measured records still unacknowledged when `patience` expired. If there are any, the latencies are lower bounds. */
   readonly givenUp: number
   readonly error: string
   readonly recordsPerSecond: number
   readonly readPerSecond: number
-  /** From when a record was due to its acknowledgement. */
+  /** Latency from a record's scheduled send time to its acknowledgement. */
   readonly acknowledgement: Latency
-  /** From when a record was due until a consumer had it. */
+  /** Latency from a record's scheduled send time until a consumer received it. */
   readonly endToEnd: Latency
   /** The time of the first acknowledgement, on the clock of `process.hrtime`. */
   readonly firstAtMs: number
   /** The longest time between two acknowledgements of one producer, after the warm-up. */
   readonly gapMs: number
-  /** After the warm-up. */
+  /** The client's CPU time, excluding the warm-up. */
   readonly clientCpuSeconds: number
 }
 
@@ -43,18 +43,18 @@ export interface Drive {
   readonly producers?: number
   readonly consumers?: number
   readonly readers?: 'share' | 'all'
-  /** Records a second; absent: as fast as it goes. */
+  /** Records per second; unlimited if absent. */
   readonly rate?: number
-  /** Seconds after the end at which records are given up; absent: a record that is not acknowledged fails. */
+  /** Seconds after the run's end until unacknowledged records are abandoned. If absent, such records count as failed. */
   readonly patience?: number
   /** Settings of librdkafka, as producer.X=V and consumer.X=V. */
   readonly settings?: readonly string[]
 }
 
-/** How long a client that met trouble may go on after its time: it waits for acknowledgements and for what was not read. */
+/** How long the client may overrun its duration while it waits for outstanding acknowledgements and unread records. */
 const AFTER_SECONDS_MAX = 150
 
-/** Fails when a record failed, or was acknowledged and not read. */
+/** Runs the load client. Throws if a record failed, or was acknowledged but not consumed. */
 export async function drive(what: Drive): Promise<Driven> {
   const program = await buildDriver()
   const { bootstrap, topic, settings = [], recordBytes, warmupSeconds, ...others } = what

@@ -1,4 +1,4 @@
-// Kafka's own measuring tools, as they come in its jars: ProducerPerformance, ConsumerPerformance and EndToEndLatency.
+// Runs Kafka's own benchmark tools from its jars: ProducerPerformance, ConsumerPerformance and EndToEndLatency.
 
 import { createInterface } from 'node:readline'
 import { Program } from '../../harness/program.ts'
@@ -10,14 +10,14 @@ export interface Produce {
   readonly access: MeasuredAccess
   readonly topic: string
   readonly recordBytes: number
-  /** Of the producer, as name=value. */
+  /** Producer configs, as name=value. */
   readonly settings: readonly string[]
 }
 
-/** Kafka's tool scripts give their JVM no more than this. */
+/** The heap limit that Kafka's tool scripts use. */
 const heap = ['-Xmx512M']
 const classPath = ['-cp', kafkaClassPath]
-/** It may start so late, or say nothing for so long. */
+/** How long a tool may take to start, or go without output. */
 const SILENT_SECONDS_MAX = 60
 const perf = 'org.apache.kafka.tools.ProducerPerformance'
 
@@ -34,13 +34,13 @@ function producing(what: Produce, records: number): string[] {
   ]
 }
 
-/** Sends for so long, and is then killed. */
+/** Runs ProducerPerformance for `seconds`, then kills it. */
 export async function produceFor(what: Produce, seconds: number): Promise<void> {
   const timeout = (seconds + SILENT_SECONDS_MAX) * 1000
   const producer = new Program('java', producing(what, 2_000_000_000), { echo: true, timeout })
   let reports = 0
   for await (const line of createInterface({ input: producer.child.stdout! })) {
-    if (line.includes('records/sec') && ++reports >= seconds) break // one each second
+    if (line.includes('records/sec') && ++reports >= seconds) break // the tool reports once per second
   }
   await producer.kill()
   if (reports === 0) throw new Error('ProducerPerformance sent nothing')
@@ -48,13 +48,13 @@ export async function produceFor(what: Produce, seconds: number): Promise<void> 
 
 export async function producerPerformance(what: Produce, records: number, timeoutMs: number): Promise<void> {
   const { stdout, stderr } = await runOk('java', producing(what, records), { timeoutMs })
-  // It goes on after records that failed, and only complains.
+  // The tool only logs failed records and continues, so check its output.
   if (!stdout.includes(`${records} records sent`) || /exception/i.test(stderr)) {
     throw new Error(`ProducerPerformance failed:\n${(stderr + stdout.toString()).slice(-1500)}`)
   }
 }
 
-/** Reads so many records from the beginning; MB/s. Fails when there are fewer. */
+/** Consumes `records` records from the beginning and returns MB/s. Throws if the topic has fewer. */
 export async function consumerPerformance(
   { access, topic, recordBytes }: Omit<Produce, 'settings'>,
   records: number,
@@ -67,7 +67,7 @@ export async function consumerPerformance(
     [...tool, ...where, ...configOf(access), '--num-records', String(records), '--timeout', '20000'],
     { timeoutMs },
   )
-  // start, end, MB, MB/s, records, records/s, ms of joining, ms of fetching, …
+  // Columns: start, end, MB, MB/s, records, records/s, rebalance ms, fetch ms, …
   const fields = (stdout.toString().trim().split('\n').at(-1) ?? '').split(', ')
   const read = Number(fields[4])
   if (!(read >= records)) throw new Error(`of ${records} acknowledged records only ${read} are read`)
@@ -76,7 +76,7 @@ export async function consumerPerformance(
 
 const END_TO_END_MS_MAX = 900_000
 
-/** One record after the other, each sent when the one before it has come back. */
+/** Measures latency one record at a time: each is sent after the previous one was consumed. */
 export async function endToEndLatency(
   { access: { bootstrap }, topic, recordBytes }: Omit<Produce, 'settings'>,
   records: number,

@@ -1,5 +1,5 @@
-// Apache Kafka's nodes as real processes on this machine, with the face of Chronik's (verify/cluster/nodes.ts). Each is broker and
-// controller at once, as clusters of three are usually run.
+// Runs Apache Kafka nodes as local processes, behind the same interface as Chronik's `ClusterProcesses`. Each node is both broker and
+// controller, as is usual in three-node clusters.
 
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'
@@ -8,15 +8,15 @@ import { KafkaServer } from '../../harness/kafka/kafka-server.ts'
 export interface KafkaOptions {
   readonly directory: string
   readonly nodes: number
-  /** The nodes use the 20 ports from here on. */
+  /** The first of the 20 ports that the nodes use. */
   readonly portBase: number
-  /** Further lines of server.properties. */
+  /** Additional lines for server.properties. */
   readonly settings: readonly string[]
-  /** Beside the plain one: NAME://host:port. */
+  /** Listeners in addition to the plaintext one, as NAME://host:port. */
   readonly moreListeners?: readonly string[]
 }
 
-/** What three nodes are told beyond Kafka's defaults. */
+/** The non-default Kafka configs of a three-node cluster. */
 export const clusterSettings: readonly string[] = [
   'default.replication.factor=3',
   'min.insync.replicas=2',

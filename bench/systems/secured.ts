@@ -1,4 +1,4 @@
-// The same systems with what a network asks for that nobody trusts: clients encrypt, log in (SCRAM-SHA-512), and do what a rule allows.
+// Secured variants of the benchmarked systems: clients use TLS, authenticate with SCRAM-SHA-512 and are authorized by ACLs.
 
 import path from 'node:path'
 import { addAcls } from '../../src/client/admin/acls.ts'
@@ -9,7 +9,7 @@ import { ALL_OPERATIONS, PatternType, Permission, WILDCARD } from '../../src/sec
 import { AclResource } from '../../src/security/rights.ts'
 import { NODE_FILE, SecureDirectory } from '../../src/cli/secure/secure-directory.ts'
 
-/** How measured clients get in. */
+/** The connection settings for the measured clients. */
 export interface MeasuredAccess {
   readonly bootstrap: string
   /** A file for `--command-config` of Java's tools. */
@@ -18,12 +18,12 @@ export interface MeasuredAccess {
 
 const USER = 'bench'
 const DAYS = 1
-/** After the ports that the nodes use. */
+/** The offset of the secured listener's port, past the ports that the nodes use. */
 const PORT_AT = 60
 
 export const securedPort = (portBase: number): number => portBase + PORT_AT
 
-/** Beside the plain listener, over which the harness looks after the system. */
+/** Broker configs for the secured listener. The harness administers the system over the plaintext listener. */
 export const securedSettings = (certificate: string): readonly string[] => [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users=User:ANONYMOUS',
@@ -36,13 +36,13 @@ export const securedSettings = (certificate: string): readonly string[] => [
 export const certificateIn = (directory: string): string =>
   path.join(directory, 'secure', 'node-1', NODE_FILE.certificate)
 
-/** Before the node starts. */
+/** Creates the node's certificate. Call it before the node starts. */
 export async function makeCertificate(directory: string): Promise<void> {
   const made = await SecureDirectory.open(path.join(directory, 'secure'))
   await made.addNode(1, { hosts: [], days: DAYS }, [])
 }
 
-/** Makes the user, once the node runs. */
+/** Creates the benchmark user. The node must be running. */
 export async function makeAccess(
   cluster: Cluster,
   { directory, portBase }: { readonly directory: string; readonly portBase: number },

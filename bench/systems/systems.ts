@@ -1,4 +1,4 @@
-// What is compared: Chronik, its latest release, default Apache Kafka, and Apache Kafka with fsync.
+// The benchmarked systems: Chronik, its latest release, default Apache Kafka, and Apache Kafka with fsync.
 
 import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
 import { kafkaJvm } from '../../harness/kafka/kafka-server.ts'
@@ -7,7 +7,7 @@ import { RELEASE_0_2 } from '../../harness/released/releases.ts'
 import { clusterSettings, KafkaProcesses } from './kafka-processes.ts'
 import { certificateIn, securedPort, securedSettings } from './secured.ts'
 
-/** The processes of one system, fresh, each by its id. */
+/** The processes of one freshly created system, addressed by node id. */
 export type Processes = Pick<
   ClusterProcesses,
   'ids' | 'bootstrap' | 'pidOf' | 'open' | 'start' | 'kill' | 'close' | 'tail'
@@ -16,16 +16,16 @@ export type Processes = Pick<
 export interface Place {
   readonly directory: string
   readonly nodes: number
-  /** The system uses the 120 ports from here on. */
+  /** The first of the 120 ports that the system uses. */
   readonly portBase: number
 }
 
 export interface System {
   readonly title: string
-  /** How it is run, in words, and what it is told beyond its defaults. */
+  /** A description of how the system is run, including its non-default configs. */
   readonly configuration: readonly string[]
   make(place: Place): Processes
-  /** Clients that are measured encrypt, log in and need rights. On one node. */
+  /** Measured clients use TLS, SASL and ACLs. Single node only. */
   readonly secured?: true
 }
 

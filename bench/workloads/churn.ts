@@ -9,7 +9,7 @@ import type { Workload } from './workload.ts'
 
 const MEMBERS = 1000
 const TIMEOUT_MS = 900_000
-/** A rebalance waits for one member's next heartbeat, so a single one says little. */
+/** A rebalance waits for a member's next heartbeat, so a single measurement is too noisy. */
 const LEAVES = 3
 
 type Step = (command: string) => Promise<Figures>

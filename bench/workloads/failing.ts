@@ -9,13 +9,13 @@ import { dropPageCache, type Stage } from '../stage.ts'
 import { fill } from './fill.ts'
 import type { Workload } from './workload.ts'
 
-/** Time that Kafka gives a silent broker (broker.session.timeout.ms), and more, must fit behind the kill. */
+/** How long the run continues after the kill. It must exceed Kafka's broker.session.timeout.ms. */
 const SECONDS_AFTER = 20
 const RECORDS_PER_SECOND = 1000
 /** The client is already retrying when the nodes start, as a service on another machine would be. */
 const CLIENT_LOAD_MS = 500
 
-/** A client that looks for a new leader as eagerly as librdkafka can, so that it is not what is measured. */
+/** Makes librdkafka look for a new leader as fast as it can, so that client backoff does not dominate the result. */
 const eager: Pick<Drive, 'settings' | 'recordBytes' | 'partitions'> = {
   partitions: 1,
   recordBytes: 1000,

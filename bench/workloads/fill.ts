@@ -1,4 +1,4 @@
-// A backlog: a topic of one partition that holds as much as the run asks for, written in large batches.
+// Creates a backlog: a single-partition topic of the configured size, written in large batches.
 
 import { producerPerformance } from '../clients/kafka-tools.ts'
 import type { Stage } from '../stage.ts'

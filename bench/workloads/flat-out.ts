@@ -9,14 +9,14 @@ import { type Nodes, nameOn, type Workload } from './workload.ts'
 interface FlatOut extends Pick<Workload, 'name' | 'what' | 'quick' | 'headline'> {
   readonly partitions: number
   readonly recordBytes: number
-  /** Of the producer, beside acks=all. */
+  /** Producer configs in addition to acks=all. */
   readonly settings: readonly string[]
 }
 
 /** `measured` counts the acknowledgements during the measurement, and `acknowledged` all of them. */
 type Produced = Record<'recordsPerSecond' | 'p50Ms' | 'p99Ms' | 'p999Ms' | 'measured' | 'acknowledged', number>
 
-/** In its first seconds, the client's compiler takes half a core. */
+/** The client needs a longer warm-up, because its JIT compiler takes half a core in the first seconds. */
 const WARMUP_FACTOR = 2.5
 const READ_MS_MAX = 600_000
 

@@ -1,5 +1,5 @@
-// What most services do: keyed records at a steady rate. Keys spread the records over all partitions, so a batch holds one or a few,
-// and the cost is that of the append rather than of the byte.
+// The typical service workload: keyed records at a steady rate. Keys spread the records over all partitions, so a batch holds only a
+// few, and the cost per append dominates the cost per byte.
 
 import { startJavaClient } from '../clients/java-client.ts'
 import type { Figures } from '../figures.ts'
@@ -8,7 +8,7 @@ import type { Workload } from './workload.ts'
 
 const TOPIC = 'bench'
 const RECORDS_PER_SECOND = [2000, 10_000]
-/** Compilers warm up by the number of calls, and these rates are low. */
+/** JIT compilers warm up by call count, so these low rates need a longer warm-up. */
 const WARMUP_FACTOR = 3
 /** The optimizing compiler would take more CPU time from the servers than it saves the client. */
 const CLIENT_JVM = ['-XX:TieredStopAtLevel=1']

@@ -1,10 +1,10 @@
-// W3, one record after the other: Kafka's EndToEndLatency.
+// W3: end-to-end latency of one record at a time, measured with Kafka's EndToEndLatency.
 
 import { endToEndLatency } from '../clients/kafka-tools.ts'
 import { type Nodes, nameOn, type Workload } from './workload.ts'
 
 const RECORD_BYTES = 1000
-/** The tool counts records, not seconds. */
+/** Converts durations to record counts, because the tool takes only a count. */
 const RECORDS_PER_SECOND = 500
 
 export function oneByOne(nodes: Nodes): Workload {

@@ -1,5 +1,5 @@
-// W3: from producers to consumers at a steady rate, a share of what the slowest system did flat out. Batches are smaller at a steady rate,
-// so that a system may fall behind all the same.
+// W3: end-to-end latency at a steady rate, set to a percentage of the slowest system's maximum throughput. A system may still fall
+// behind, because batches are smaller at a steady rate.
 
 import { type Drive, type Driven, drive } from '../clients/driver.ts'
 import type { Figures } from '../figures.ts'

@@ -15,7 +15,7 @@ import type { Workload } from './workload.ts'
 const TOPIC = 'bench'
 const PARTITIONS = 16
 const IDS = 100_000
-/** Opened before the first reading, so that it includes the internal topic and the compiled code. */
+/** Transactions opened before the baseline memory reading, so that it includes the internal topic and the compiled code. */
 const WARMUP_IDS = 1_000
 const PRODUCERS_AT_ONCE = 200
 const TRANSACTION_TIMEOUT_MS = 900_000
@@ -53,7 +53,7 @@ async function begin(cluster: Cluster, from: number, to: number): Promise<void> 
   await Promise.all(Array.from({ length: PRODUCERS_AT_ONCE }, work))
 }
 
-/** With bare requests, because a producer for each id would open connections of its own. */
+/** Opens a transaction with raw requests, because a producer per transactional id would open its own connections. */
 async function beginOne(cluster: Cluster, lane: RequestLane, index: number): Promise<void> {
   const transactionalId = idOf(index)
   const coordinator = new Coordinator(cluster, transactionalId, lane, 'transaction')
@@ -84,7 +84,7 @@ async function megabytesPerNode(stage: Stage): Promise<number> {
   return stage.residentMegabytes() / stage.options.nodes
 }
 
-/** Until another node describes a transaction of the killed coordinator as open. */
+/** Kills a coordinator, and measures the time until another node describes one of its transactions as open. */
 async function failOver(stage: Stage, cluster: Cluster): Promise<number> {
   const before = await findTransaction(cluster, idOf(0))
   assert.ok(before !== undefined)

@@ -1,4 +1,4 @@
-// W6: reading. A backlog that only the disk has, one that is read beside busy writers, and many readers of what was just written.
+// W6: reading a backlog from disk, reading a backlog during heavy writes, and many consumers reading the tail.
 
 import { sleep } from '../../src/chaos/processes/process.ts'
 import { drive } from '../clients/driver.ts'

@@ -1,4 +1,4 @@
-// W8: what a system costs before it does anything: its start, and its idling with one partition and with many.
+// W8: startup time, and idle cost with one partition and with many.
 
 import { sleep } from '../../src/chaos/processes/process.ts'
 import type { Figures } from '../figures.ts'
@@ -6,7 +6,7 @@ import type { Stage } from '../stage.ts'
 import type { Workload } from './workload.ts'
 
 const TOPICS = 10
-/** Kafka's controller takes no more in one request. */
+/** Kafka's controller limits the partitions created per request. */
 const PARTITIONS_PER_TOPIC = 1000
 const CALM_DOWN_MS = 5_000
 

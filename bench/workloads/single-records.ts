@@ -1,4 +1,4 @@
-// W4: every record a request of its own, from many producers at once.
+// W4: many concurrent producers that send one record per request.
 
 import { drive } from '../clients/driver.ts'
 import { consumerPerformance } from '../clients/kafka-tools.ts'

@@ -1,4 +1,4 @@
-// What a workload is. `run` gets a system whose processes do not run yet.
+// The interface of a benchmark workload. `run` receives a system that has not been started yet.
 
 import type { FigureName, Figures } from '../figures.ts'
 import type { Stage } from '../stage.ts'
@@ -6,20 +6,20 @@ import type { Stage } from '../stage.ts'
 export type Nodes = 1 | 3
 
 export interface Workload {
-  /** As it is asked for. */
+  /** The name that selects the workload on the command line. */
   readonly name: string
   readonly what: string
   readonly nodes: Nodes
-  /** What the systems are compared by. */
+  /** The metric by which the systems are compared. */
   readonly headline: FigureName
-  /** Its clients can log in, so that secured systems are measured too. */
+  /** Set if the workload's clients can authenticate, so that it also runs on the secured systems. */
   readonly secured?: true
   /** Part of `--quick`. */
   readonly quick?: true
   run(stage: Stage): Promise<Figures>
 }
 
-/** W7 is what is measured on one node, on three. */
+/** The three-node variants of the single-node workloads are called W7. */
 export function nameOn(nodes: Nodes, name: string): string {
   return nodes === 1 ? name : `w7-${name}`
 }

@@ -1,10 +1,10 @@
-// Questions to the API are written as its operations are: the values that a path names go into it, whatever they are made of.
+// Tests that path parameters are substituted into API paths, whatever characters they contain.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { filled } from './client.ts'
 
-test('what the path names is filled in, and all else is left', () => {
+test('path parameters are substituted, and the other values are returned', () => {
   assert.deepEqual(filled('/topics/{name}/records', { name: 'a/b $& ü', key: 'k', limit: 5 }), {
     target: '/topics/a%2Fb%20%24%26%20%C3%BC/records',
     others: { key: 'k', limit: 5 },

@@ -1,4 +1,4 @@
-// Questions to the node that served this page. Where it wants a login, the person is asked for one.
+// The HTTP API client for the node that served this page. It prompts for a login when the node requires one.
 
 import { API_PATH, CONSOLE_HEADER, NAME_IN_QUERY } from '../../src/admin/api-path.ts'
 import type { AnswerOf, BodyOf, Method, ParamsOf, QueryOf } from '../../src/admin/api/operation.ts'
@@ -8,7 +8,7 @@ import { REGISTRY_PATH } from './registry.ts'
 
 const TOKEN_KEY = 'chronik.token'
 
-/** What the node refused, in its own words; or that it did not answer. */
+/** An error response from the node, with the node's message, or a failure to get any response. */
 export class ApiError extends Error {
   readonly status: number
   readonly code: string
@@ -20,17 +20,17 @@ export class ApiError extends Error {
   }
 }
 
-/** A form's own objection, shown like one of the node's. */
+/** A form validation error, displayed like an error from the node. */
 export function invalidInput(message: string): ApiError {
   return new ApiError(400, 'BAD_REQUEST', message)
 }
 
-/** What the path names is filled in, all else is the query; what is empty is left out. */
+/** The arguments of a GET request: path parameters and query parameters. Empty values are omitted. */
 export type Asked<Path extends PathOf<'GET'>> = ParamsOf<Path> & QueryOf<OperationAt<'GET', Path>>
 type Values = Readonly<Record<string, unknown>>
 
 export class Api {
-  /** True while the node answers nothing before a login. */
+  /** True while the node rejects all requests until the user logs in. */
   readonly locked = new Cell(false)
   #token = sessionStorage.getItem(TOKEN_KEY)
 
@@ -58,7 +58,7 @@ export class Api {
     return (await answer.json()) as AnswerOf<OperationAt<'GET', Path>>
   }
 
-  /** Changes something. What the path names is filled in, all else is the body. What has no answer, such as a deletion, gives undefined. */
+  /** Sends a mutating request. Values that are not path parameters form the body. Returns undefined for an empty response. */
   async send<M extends Exclude<Method, 'GET'>, Path extends PathOf<M>>(
     method: M,
     path: Path,
@@ -76,7 +76,7 @@ export class Api {
     return (await answer.json()) as T
   }
 
-  /** Fails with ApiError. `target`: a path that is filled in, with its query. */
+  /** Sends a request and throws `ApiError` on failure. `target` is the expanded path with its query string. */
   ask(method: Method, target: string, body?: unknown, signal?: AbortSignal): Promise<Response> {
     return this.#fetch(method, API_PATH + target, body, signal)
   }
@@ -116,7 +116,7 @@ async function refusalOf(answer: Response): Promise<ApiError> {
 /** No URL path can hold these: browsers resolve the dots, even when they are percent-encoded. */
 const NO_SEGMENTS: readonly string[] = ['', '.', '..']
 
-/** The path with the values that it names, and the other ones. */
+/** Substitutes the path parameters, and returns the resulting path and the remaining values. */
 export function filled(path: PathOf<Method>, values: Values): { readonly target: string; readonly others: Values } {
   let target: string = path
   const others: Record<string, unknown> = {}

@@ -1,10 +1,10 @@
-// Events are whole, wherever the network cut them.
+// Tests that events are parsed intact, wherever the network splits the stream.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { EventStreamParser } from './event-stream.ts'
 
-test('any cut gives the same events', () => {
+test('any split of the stream gives the same events', () => {
   const text = ': hello\n\nevent: stats\ndata: {"a":1}\n\ndata: one\ndata: two\nid: 7\n\nevent: cut'
   for (let cut = 0; cut <= text.length; cut++) {
     const parser = new EventStreamParser()

@@ -1,11 +1,11 @@
-// Reads server-sent events from pieces of text. The browser's own EventSource can't send a token.
+// Parses server-sent events from chunks of text. The browser's EventSource is not used because it can't send a token.
 
 export interface StreamEvent {
   readonly event: string
   readonly data: string
 }
 
-/** Gives back whole events and keeps what is not finished. */
+/** `push` returns the complete events and buffers the incomplete remainder. */
 export class EventStreamParser {
   #rest = ''
 

@@ -1,21 +1,21 @@
-// Who the reader is to the node, and how that changes. Other readers see other things, so with another one the page begins anew.
+// The login state of the console. Users have different permissions, so the page reloads when the user changes.
 
 import { Cell } from '../live/cell.ts'
 import { ApiError, type Api } from './client.ts'
 import type { WhoIsAsking } from './types.ts'
 
 export class Login {
-  /** Undefined: the node has not said it. */
+  /** The current session. Undefined until the node has reported it. */
   readonly who = new Cell<WhoIsAsking | undefined>(undefined)
   readonly #api: Api
-  /** Whose data the page shows. */
+  /** The principal whose data the page shows. */
   #shown: string | undefined
 
   constructor(api: Api) {
     this.#api = api
   }
 
-  /** Resolves also where the node does not answer: whatever is asked next says that. */
+  /** Loads the current session. Resolves even if the node does not respond, because the next request reports that. */
   async recognise(): Promise<void> {
     try {
       const who = await this.#api.get('/session', {}, AbortSignal.timeout(2000))
@@ -31,7 +31,7 @@ export class Login {
     }
   }
 
-  /** Fails with ApiError. */
+  /** Throws `ApiError` if the login fails. */
   async logIn(user: string, password: string): Promise<void> {
     this.#api.forgetToken()
     await this.#api.send('POST', '/session', { user, password })
@@ -50,7 +50,7 @@ export class Login {
   }
 }
 
-/** As people call it: `User:alice` is alice. */
+/** The display name of the user: `User:alice` is shown as `alice`. */
 export function nameOf({ principal, by }: WhoIsAsking): string {
   if (by === 'token') return 'Authenticated by token'
   return principal === null || by === 'nothing' ? 'Not logged in' : principal.replace(/^User:/, '')

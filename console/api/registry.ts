@@ -1,4 +1,4 @@
-// What the console reads of the schema registry's REST API.
+// The parts of the schema registry's REST API that the console reads.
 
 export const REGISTRY_PATH = '/schema-registry'
 
@@ -6,7 +6,7 @@ export interface SchemaVersion {
   readonly subject: string
   readonly version: number
   readonly id: number
-  /** Absent: Avro. */
+  /** Absent for Avro. */
   readonly schemaType?: 'AVRO' | 'PROTOBUF' | 'JSON'
   readonly schema: string
   readonly references?: readonly { readonly name: string; readonly subject: string; readonly version: number }[]

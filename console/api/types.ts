@@ -1,5 +1,5 @@
-// Names for what the console reads of the answers of the HTTP API. The shapes are those of its table of operations, with what each
-// field means; types alone are imported, so nothing of the server gets into the page.
+// Type aliases for the HTTP API responses that the console reads. They derive from the API's table of operations, which documents
+// each field. Only types are imported, so no server code ends up in the page.
 
 import type { AnswerOf, BodyOf } from '../../src/admin/api/operation.ts'
 import type { Operations } from '../../src/admin/api/operations.ts'
@@ -11,7 +11,7 @@ export type NodeStatus = ClusterStatus['nodes'][number]
 export type PartitionTotals = ClusterStatus['partitions']
 export type Reassignments = Answer<'reassignments'>
 
-/** Of a node that is down there are no counters. */
+/** A node that is down has no counters. */
 export type NodeStats = Answer<'stats'>['nodes'][number]
 export type UpStats = Extract<NodeStats, { up: true }>
 export type StatsHistory = Answer<'statsHistory'>
@@ -27,7 +27,7 @@ export type ConfigChange = BodyOf<Operations['changeTopicConfigs']>
 
 export type RecordPage = Answer<'records'>
 export type RecordRow = RecordPage['records'][number]
-/** Bytes of a record: as text where they are text. */
+/** The bytes of a key or value: text if they are valid text, otherwise base64. */
 export type Data = RecordRow['value']
 
 export type GroupPage = Answer<'groups'>

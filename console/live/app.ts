@@ -1,4 +1,4 @@
-// What every view may use: the API, what changes by itself, and a line to tell the reader what was done.
+// The context shared by all views: the API client, the live cluster state and the status message.
 
 import { createContext } from 'preact'
 import { useContext } from 'preact/hooks'
@@ -13,7 +13,7 @@ export interface App {
   readonly login: Login
   readonly live: Live
   readonly lags: Lags
-  /** What was done last, in words; read aloud by screen readers. */
+  /** The message that confirms the last action. Screen readers announce it. */
   readonly done: Notice
 }
 

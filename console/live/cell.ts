@@ -1,4 +1,4 @@
-// A value that tells who reads it when it changes.
+// An observable value that notifies its subscribers when it changes.
 
 export class Cell<T> {
   #value: T
@@ -18,7 +18,7 @@ export class Cell<T> {
     for (const listener of this.#listeners) listener()
   }
 
-  /** Returns how to stop listening. */
+  /** Returns a function that unsubscribes. */
   subscribe(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)

@@ -1,6 +1,6 @@
 // Saves data that the page holds as a file on the user's computer.
 
-/** The browser reads the blob after the click has returned. */
+/** How long the blob URL stays valid. The browser reads the blob after `click()` has returned. */
 const KEPT_MS = 60_000
 
 export function download(fileName: string, content: Blob): void {

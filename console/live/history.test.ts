@@ -1,4 +1,4 @@
-// Curves come from counters: even where samples are not, restarts are no negative traffic, and silence is no zero.
+// Tests chart curves derived from counters: uneven sampling is smoothed, and restarts and missing samples leave gaps.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -36,12 +36,12 @@ function sample(second: number, producedBytes: number, p99: number | null = null
 const of = (...samples: NodeStats[]) => withSamples(new Map(), samples, 1000)
 const produced = ({ producedBytes }: UpStats): number => producedBytes
 
-test('an even flow is a flat line, however it was sampled', () => {
+test('a constant rate is a flat line, however it was sampled', () => {
   const uneven = [100, 103, 107, 108, 116, 120].map((second) => sample(second, second * 50))
   assert.deepEqual(rates(of(...uneven), [1], produced), { times: [105, 110, 115, 120], lines: [[50, 50, 50, 50]] })
 })
 
-test('a restart and a silence leave a gap', () => {
+test('a restart or missing samples leave a gap', () => {
   const anew = of(sample(100, 1000), sample(105, 2000), sample(110, 10), sample(115, 110))
   assert.deepEqual(rates(anew, [1], produced).lines, [[200, null, 20]])
   const down: NodeStats = { nodeId: 1, atMs: 105_000, up: false }
@@ -52,7 +52,7 @@ test('a restart and a silence leave a gap', () => {
   assert.deepEqual(rates(silent, [1], produced).lines[0]?.at(-3), null)
 })
 
-test('of latencies, the worst node counts', () => {
+test('a latency curve shows the slowest node', () => {
   const history = withHistory({
     intervalSeconds: 5,
     nodes: [
@@ -63,7 +63,7 @@ test('of latencies, the worst node counts', () => {
   assert.deepEqual(largest(history, [(one) => one.produceMs.p99]).lines, [[4]])
 })
 
-test('samples are kept as long as asked, and a node that is down has no newest one', () => {
+test('samples are kept for the requested time, and a node that is down has no latest sample', () => {
   const before = of(sample(100, 0), sample(150, 0))
   const after = withSamples(before, [sample(200, 7)], 60)
   assert.deepEqual(

@@ -1,20 +1,20 @@
-// The statistics of the last minutes, by node, and the curves that are drawn of them. Nodes count since their start; what a
-// chart shows is how fast a count grows.
+// Each node's statistics of the last few minutes, and the chart curves derived from them. Counters are cumulative since the node
+// started, so charts show their rate of increase.
 
 import type { NodeStats, StatsHistory, UpStats } from '../api/types.ts'
 
 /** Samples of each node, oldest first. */
 export type History = ReadonlyMap<number, readonly NodeStats[]>
 
-/** Aligned for drawing: one value of each line for each time; null where nothing is known. */
+/** Chart data: each line has one value per entry of `times`, or null where the value is unknown. */
 export interface Curves {
-  /** Seconds since 1970. */
+  /** Unix time in seconds. */
   readonly times: readonly number[]
   readonly lines: readonly (readonly (number | null)[])[]
 }
 
 export const STEP_SECONDS = 5
-/** Between samples that are further apart, nothing is known. */
+/** Samples that are further apart than this are not interpolated and leave a gap. */
 const GAP_SECONDS_MAX = 15
 
 export function withHistory({ nodes }: StatsHistory): History {
@@ -37,18 +37,18 @@ export function latest(history: History, nodeId: number): UpStats | undefined {
   return sample?.up === true ? sample : undefined
 }
 
-/** How fast a counter grows each second, one line for each of the nodes. */
+/** The per-second rate of a counter, with one line per node. */
 export function rates(history: History, nodes: readonly number[], counter: (sample: UpStats) => number): Curves {
   return curves(history, nodes, (samples, second) => {
     const before = countAt(samples, second - STEP_SECONDS, counter)
     const after = countAt(samples, second, counter)
-    // A smaller count is that of a node that started anew.
+    // A counter that decreased means that the node restarted.
     if (before === null || after === null || after < before) return null
     return (after - before) / STEP_SECONDS
   })
 }
 
-/** A value that each sample has by itself, such as a latency: the largest of all nodes, one line for each of `values`. */
+/** The maximum across all nodes of a gauge such as latency, with one line for each of `values`. */
 export function largest(history: History, values: readonly ((sample: UpStats) => number | null)[]): Curves {
   const nodes = [...history.keys()]
   const lines = values.map((value) => {
@@ -79,13 +79,13 @@ function curves(
   }
 }
 
-/** On whole steps, so that a curve does not tremble while it moves. */
+/** The chart's time points, aligned to multiples of the step so that curves do not jitter as they scroll. */
 function times(history: History): number[] {
   const all = [...history.values()]
   const first = Math.min(...all.map((samples) => samples[0]?.atMs ?? Infinity)) / 1000
   const ends = all.map((samples) => (samples.at(-1)?.atMs ?? -Infinity) / 1000)
   const newest = Math.max(...ends)
-  // Nodes are not sampled in the same moment; the curves end where the last of them is known.
+  // Nodes are sampled at different times, so the curves end at the last time that all reporting nodes cover.
   const last = Math.min(...ends.filter((end) => end > newest - GAP_SECONDS_MAX))
   const seconds: number[] = []
   if (!Number.isFinite(first) || !Number.isFinite(last)) return seconds
@@ -94,7 +94,7 @@ function times(history: History): number[] {
   return seconds
 }
 
-/** The count at a moment between two samples, taken as growing evenly. */
+/** The counter's value at `second`, interpolated linearly between two samples. */
 function countAt(samples: readonly NodeStats[], second: number, counter: (sample: UpStats) => number): number | null {
   const ms = second * 1000
   const index = firstAtOrAfter(samples, ms)

@@ -1,4 +1,4 @@
-// The keys of the console: `/` to the search, `g` and a letter to a view, `?` to the list of them. None while one types.
+// Keyboard shortcuts: `/` focuses the search, `g` and a letter opens a view, `?` lists them. They are disabled while the user types.
 
 import { useEffect } from 'preact/hooks'
 import { href } from './route.ts'
@@ -6,7 +6,7 @@ import { href } from './route.ts'
 export interface KeyedView {
   readonly path: string
   readonly name: string
-  /** After `g`. */
+  /** The key that opens this view when pressed after `g`. */
   readonly key: string
 }
 
@@ -36,7 +36,7 @@ function isTyping(target: EventTarget | null): boolean {
 function focusSearch(event: KeyboardEvent): void {
   const search = document.querySelector<HTMLInputElement>('[data-search]')
   if (search === null) return
-  event.preventDefault() // the key itself is not part of the search
+  event.preventDefault() // do not type the `/` into the search field
   search.focus()
   search.select()
 }

@@ -1,4 +1,4 @@
-// How far behind each consumer group was, since this page was opened and groups were looked at.
+// The lag history of each consumer group, collected while the user views groups on this page.
 
 import type { GroupRow } from '../api/types.ts'
 import { Cell } from './cell.ts'

@@ -1,5 +1,4 @@
-// What changes by itself: the cluster's state, its statistics and its events, from one stream of the node that served the
-// page.
+// The live cluster state, statistics and events, all from one event stream of the node that served the page.
 
 import { ApiError, type Api } from '../api/client.ts'
 import { EventStreamParser, type StreamEvent } from '../api/event-stream.ts'
@@ -11,20 +10,20 @@ import { type History, withHistory, withSamples } from './history.ts'
 const HISTORY_SECONDS = 900
 const EVENTS_KEPT = 2000
 const AGAIN_MS = 2000
-/** Rights change seldom. */
+/** The reconnect delay after an authorization failure. ACLs rarely change. */
 const REFUSED_MS = 30_000
-/** Statistics come every two seconds. */
+/** The stream counts as lost after this much silence. Statistics arrive every two seconds. */
 const SILENT_MS_MAX = 7000
 
-/** Refused: the reader lacks the right to see what comes by itself. */
+/** The state of the event stream. `refused` means that the user is not authorized to read it. */
 export type Connection = 'connecting' | 'live' | 'lost' | 'refused'
 
 export class Live {
   readonly connection = new Cell<Connection>('connecting')
-  /** When something came last, in milliseconds since 1970; 0: nothing yet. */
+  /** When the stream last delivered data, as Unix time in milliseconds, or 0 if it never has. */
   heardMs = 0
   readonly cluster = new Cell<ClusterStatus | undefined>(undefined)
-  /** Why there is no cluster to show. */
+  /** The error that explains why the cluster state is unavailable. */
   readonly problem = new Cell<ApiError | undefined>(undefined)
   readonly history = new Cell<History>(new Map())
   /** Oldest first. */
@@ -35,7 +34,7 @@ export class Live {
     this.#api = api
   }
 
-  /** Goes on for as long as the page is open; rests while nobody can see it. */
+  /** Follows the stream and reconnects for as long as the page is open. Pauses while the page is hidden. */
   async run(): Promise<never> {
     let silences = 0
     for (;;) {
@@ -44,13 +43,13 @@ export class Live {
       const heardMs = this.heardMs
       await this.#follow()
       silences = this.heardMs > heardMs || this.connection.value !== 'lost' ? 0 : silences + 1
-      // A node that is started anew is there again by then.
+      // Fail over only after an attempt that received nothing, because a node that is merely restarting is back by then.
       if (silences > 0) await moveOn(this.cluster.value)
       await pause(this.connection.value === 'refused' ? REFUSED_MS : AGAIN_MS)
     }
   }
 
-  /** Until the stream ends or the page is hidden. */
+  /** Reads the event stream until it ends or the page is hidden. */
   async #follow(): Promise<void> {
     const hidden = new AbortController()
     const onChange = (): void => {
@@ -60,13 +59,13 @@ export class Live {
     try {
       const answer = await this.#api.ask('GET', '/stream', undefined, hidden.signal)
       this.connection.set('live')
-      // Asked while the stream is open, so that nothing is missed between.
+      // The history is loaded after the stream has opened, so that no event is missed in between.
       await Promise.all([this.#read(answer), this.#loadPast(hidden.signal)])
       this.connection.set('lost')
     } catch (error) {
       if (!hidden.signal.aborted) this.#failed(error)
     } finally {
-      hidden.abort() // of what was asked together, one may have failed alone
+      hidden.abort() // if one of the parallel requests failed, cancel the other
       document.removeEventListener('visibilitychange', onChange)
     }
   }
@@ -108,11 +107,11 @@ export class Live {
     const isRefused = error instanceof ApiError && error.status === 403
     this.connection.set(isRefused ? 'refused' : 'lost')
     if (error instanceof ApiError) this.problem.set(error)
-    else if (!(error instanceof TypeError)) throw error // a TypeError is a connection that broke
+    else if (!(error instanceof TypeError)) throw error // a TypeError means that the connection broke
   }
 }
 
-/** An event that is counted comes again with the same id. */
+/** Merges events by id, because a repeated event is sent again with the same id and a higher count. */
 function merged(before: readonly ClusterEvent[], after: readonly ClusterEvent[]): readonly ClusterEvent[] {
   const byId = new Map([...before, ...after].map((event) => [event.id, event]))
   return [...byId.values()].sort((a, b) => a.atMs - b.atMs).slice(-EVENTS_KEPT)

@@ -1,13 +1,13 @@
-// Where the node that served the page is gone, another one shows the same: the page moves there by itself.
+// Console failover: if the node that served the page is down, the page redirects to another node.
 
 import type { ClusterStatus } from '../api/types.ts'
 import { othersOf } from './others.ts'
 
 const LOOK_MS_MAX = 1500
-/** In the address of the page that is moved to: the node that did not answer. */
+/** The query parameter of the redirect URL that names the node that did not respond. */
 const INSTEAD_OF = 'instead-of'
 
-/** Leaves the page where another node answers; else nothing happens. */
+/** Redirects to the first other node that responds. Does nothing if none does. */
 export async function moveOn(cluster: ClusterStatus | undefined): Promise<void> {
   if (cluster === undefined) return
   const found = await firstToAnswer(othersOf(cluster))
@@ -18,18 +18,18 @@ export async function moveOn(cluster: ClusterStatus | undefined): Promise<void> 
 
 async function firstToAnswer(addresses: readonly string[]): Promise<string | undefined> {
   const asked = addresses.map(async (address) => {
-    // What it says is not for pages of other nodes; that it answers is enough.
+    // The cross-origin response is opaque, but any response shows that the node is up.
     await fetch(`${location.protocol}//${address}/livez`, { mode: 'no-cors', signal: AbortSignal.timeout(LOOK_MS_MAX) })
     return address
   })
   try {
     return await Promise.any(asked)
   } catch {
-    return undefined // none answers
+    return undefined // no node responded
   }
 }
 
-/** What a reader who was moved here should know; the address is as it was before. */
+/** Returns the notice to show after a failover, or '' if there was none. Removes the failover parameter from the URL. */
 export function saidOnArrival(): string {
   const gone = new URLSearchParams(location.search).get(INSTEAD_OF)
   if (gone === null) return ''

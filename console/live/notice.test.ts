@@ -6,7 +6,7 @@ for (const [what, second] of [
   ['another text', 'Deleted.'],
   ['the same text', 'Changed.'],
 ] as const) {
-  test(`${what} that comes in the last moment of the one before gets its whole time`, (t) => {
+  test(`${what} that arrives just before the previous one expires is shown for the full time`, (t) => {
     t.mock.timers.enable({ apis: ['setTimeout'] })
     const notice = new Notice()
     notice.say('Changed.')

@@ -1,16 +1,16 @@
-// Tells the reader what was done, for some seconds. The text and its timer change in one step: a timer that belonged to a component's
-// effect would be ended a frame later, and could take the next text away meanwhile.
+// Shows a status message for a few seconds. The text and its timer change together: a timer owned by a component's effect would be
+// cancelled one frame late and could clear the next message.
 
 import { Cell } from './cell.ts'
 
 const SHOWN_MS = 6000
 
 export class Notice {
-  /** It is empty while there is nothing to tell. */
+  /** Empty while there is no message. */
   readonly text = new Cell('')
   #timer: ReturnType<typeof setTimeout> | undefined
 
-  /** Each text gets its whole time, also one that is shown already. */
+  /** Shows `text` for the full duration, even if the same text is already showing. */
   say(text: string): void {
     clearTimeout(this.#timer)
     this.text.set(text)

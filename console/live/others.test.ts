@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import type { NodeStatus } from '../api/types.ts'
 import { othersOf } from './others.ts'
 
-test('the other nodes, those that were up first; not such that nobody can reach', () => {
+test('lists the other nodes, those that were up first, and omits nodes without an HTTP address', () => {
   const node = (nodeId: number, up: boolean, http: string | null): NodeStatus => ({
     nodeId,
     up,

@@ -1,8 +1,8 @@
-// The nodes that show what this one shows.
+// Finds the other nodes that can serve the console.
 
 import type { ClusterStatus } from '../api/types.ts'
 
-/** `host:port` of the others, those first that were up when the cluster was last heard of. */
+/** The `host:port` of each other node. Nodes that were up in the last known cluster state come first. */
 export function othersOf({ nodes, nodeId }: Pick<ClusterStatus, 'nodes' | 'nodeId'>): string[] {
   return nodes
     .filter((node) => node.nodeId !== nodeId)

@@ -1,4 +1,4 @@
-// Records are read from where the search begins, and on from where the node stopped, even through pages where nothing matches.
+// Tests that records are read from the search's start position and resume at the node's cursor, even across pages without matches.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -30,7 +30,7 @@ function record(offset: number): RecordRow {
   return { partition: 0, offset, timestampMs: offset, key: null, value: text, ...rest }
 }
 
-/** Answers with these pages in turn, and notes what it was asked. */
+/** Creates a reader whose fake API returns these pages in order and records the requests. */
 function reader(some: Partial<Search>, pages: readonly Partial<RecordPage>[]) {
   const asked: unknown[] = []
   const get = async (path: string, values: object): Promise<never> => {
@@ -45,7 +45,7 @@ const page = (...numbers: number[]) => ({ records: numbers.map(record), atEnd: t
 
 const offsets = ({ state }: RecordReader): number[] => state.value.records.map(({ offset }) => offset)
 
-test('a filter goes on until something is found', async () => {
+test('a filtered search continues until it finds a match', async () => {
   const pages = [{ next: '0:10' }, { next: '0:20' }, { next: '0:30', records: [record(25)] }]
   const { asked, reader: found } = reader({ key: 'k' }, pages)
   await found.more()
@@ -60,7 +60,7 @@ test('a filter goes on until something is found', async () => {
   ])
 })
 
-test('a time is one of the clock here, and what is none yet begins at the beginning', async () => {
+test('a time is read as local time, and an incomplete time starts at the beginning', async () => {
   for (const [at, start] of [
     ['2026-12-20', { time: new Date(2026, 11, 20).getTime() }],
     ['2026-12-20T08:30', { time: new Date(2026, 11, 20, 8, 30).getTime() }],
@@ -74,7 +74,7 @@ test('a time is one of the clock here, and what is none yet begins at the beginn
   }
 })
 
-test('the newest come first, and the end is an end', async () => {
+test('the newest records come first, and paging stops at the end', async () => {
   const newest = reader({ from: 'newest' }, [{ records: [record(1), record(2)], atEnd: true }])
   await newest.reader.more()
   assert.deepEqual(offsets(newest.reader), [2, 1])
@@ -84,7 +84,7 @@ test('the newest come first, and the end is an end', async () => {
   assert.equal(none.asked.length, 1)
 })
 
-test('messages under the pointer hold still, and none is lost by it', async () => {
+test('the list is frozen while the pointer is over it, and no record is lost', async () => {
   const live = reader({ from: 'newest' }, [page(1, 2), page(3), page(4, 5), page(6)])
   const more = (): Promise<void> => live.reader.poll()
   await live.reader.more()
@@ -137,7 +137,7 @@ test('a live list has no gap: what is left out can be read as older records', as
   assert.partialDeepStrictEqual(asked.at(-1), { before: '0:101' })
 })
 
-test('the untested records of the newest page and of older ones are summed', async () => {
+test('the untested-record counts of the newest page and of older pages are summed', async () => {
   const untested = { encoded: 0, binaryKeys: 2, binaryValues: 0, binaryHeaders: 0 }
   const page = { atEnd: true, undecoded: 1, untested }
   const { reader: newest } = reader({ from: 'newest', key: '7' }, [{ ...page, older: '0:5' }, page])

@@ -7,22 +7,22 @@ import { NO_COUNTS, type ScanCounts, withPage } from './scan-counts.ts'
 import { readTime } from '../words/when.ts'
 import { Cell } from './cell.ts'
 
-/** Named as in the API and in the page's address. */
+/** The filter names, as used in the API and in the page's URL. */
 export const RECORD_FILTERS = ['key', 'contains', 'headerKey', 'headerValue', 'jsonPath', 'jsonValue'] as const
 
 /** An empty filter is not applied. */
 export interface Search extends Readonly<Record<(typeof RECORD_FILTERS)[number], string>> {
   readonly topic: string
-  /** Empty: all. */
+  /** Empty for all partitions. */
   readonly partition: string
   readonly from: 'newest' | 'oldest' | 'offset' | 'time'
-  /** The offset or the time. */
+  /** The offset or time to start at, depending on `from`. */
   readonly at: string
-  /** Empty: `read_committed`. */
+  /** Empty means `read_committed`. */
   readonly isolation: '' | 'read_uncommitted'
-  /** Where `jsonPath` looks. Empty: in the value. */
+  /** The part of the record that `jsonPath` applies to. Empty means the value. */
   readonly jsonIn: '' | 'key'
-  /** Empty: text, or the schema that the bytes name. */
+  /** Empty means text, or the schema that the record's schema id refers to. */
   readonly keyFormat: '' | PrimitiveFormat
   readonly valueFormat: '' | PrimitiveFormat
 }
@@ -34,7 +34,7 @@ export interface Reading extends ScanCounts {
   /** The topic has records beyond the end of the list, which `more` reads. */
   readonly hasMore: boolean
   readonly error: ApiError | undefined
-  /** While following: nothing is added, so that what is being read does not move. */
+  /** True if following is paused. No records are added, so the rows do not move while the user reads. */
   readonly paused: boolean
   /** While following: how many records have arrived since `hold` and are not in the list yet. */
   readonly waiting: number
@@ -42,7 +42,7 @@ export interface Reading extends ScanCounts {
 
 type Start = Omit<Asked<'/topics/{name}/records'>, 'name'>
 
-/** The newest records without a gap, and by partition the offset below which older ones may exist. */
+/** A contiguous run of the newest records. `older` maps each partition to the offset below which more may exist. */
 interface Tail {
   readonly records: readonly RecordRow[]
   readonly older: ReadonlyMap<number, number>
@@ -63,7 +63,7 @@ export function isFiltered(search: Search): boolean {
 
 function filtersOf(search: Search): Start {
   const given = RECORD_FILTERS.filter((name) => search[name] !== '')
-  // The value is often typed before the path.
+  // Ignore `jsonValue` without a path, because users often type the value first.
   const usable = given.filter((name) => name !== 'jsonValue' || search.jsonPath !== '')
   return Object.fromEntries(usable.map((name) => [name, search[name]]))
 }
@@ -83,7 +83,7 @@ export class RecordReader {
   readonly #gone = new AbortController()
   #next: string | undefined
   #held = false
-  /** Only for a search from the newest records. While held, it is ahead of what is shown. */
+  /** Set only when reading from the newest records. During `hold` it is ahead of the displayed list. */
   #tail: Tail | undefined
 
   constructor(api: Pick<Api, 'get'>, search: Search) {
@@ -110,7 +110,7 @@ export class RecordReader {
     this.#change({ paused })
   }
 
-  /** Records that arrive meanwhile are shown afterwards, so that no row moves under the pointer. */
+  /** Freezes the list so that no row moves under the pointer. Records that arrive meanwhile are shown on release. */
   hold(held: boolean): void {
     this.#held = held
     if (!held && this.#tail !== undefined) this.#show(this.#tail)

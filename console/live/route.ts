@@ -1,4 +1,4 @@
-// Where the reader is, kept in the address after the `#`, so that every view can be linked to, reloaded and gone back to.
+// Hash-based routing. The current view is kept in the URL fragment, so links, reloads and the back button work.
 
 import { useLayoutEffect, useState } from 'preact/hooks'
 
@@ -15,7 +15,7 @@ function segmentOf(name: string): string {
   return name === '' ? EMPTY_NAME : encodeURIComponent(name)
 }
 
-/** A segment that somebody typed with a bare `%` is taken as it stands. */
+/** Decodes a path segment. A hand-typed segment with a bare `%` is taken literally. */
 function nameIn(segment: string): string {
   try {
     return segment === EMPTY_NAME ? '' : decodeURIComponent(segment)
@@ -40,7 +40,7 @@ export function href(path: readonly string[], query: Readonly<Record<string, str
 
 export function useRoute(): Route {
   const [hash, setHash] = useState(location.hash)
-  // It listens from the first drawing on, not from the next frame: no change may fall in between.
+  // A layout effect subscribes at the first render instead of the next frame, so that no change is missed.
   useLayoutEffect(() => {
     const onChange = (): void => setHash(location.hash)
     addEventListener('hashchange', onChange)
@@ -50,8 +50,8 @@ export function useRoute(): Route {
 }
 
 /**
- * Changes a search or a filter of the view at `path`, without a new step in the browser's history. The caller may be late: the rest
- * stays as the address has it now, and nothing happens where the reader has left the view.
+ * Changes query parameters of the view at `path` without adding a browser history entry. The call may be delayed, so other parameters
+ * keep their current values, and nothing happens if the user has left the view.
  */
 export function changeQuery(path: readonly string[], changed: Readonly<Record<string, string>>): void {
   const now = routeOf(location.hash)

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { scaleOf } from './scale.ts'
 
-/** One value for each five seconds of a quarter of an hour. */
+/** Fifteen minutes of values, one every five seconds. */
 function quarter(valueAt: (second: number) => number | null) {
   const times = Array.from({ length: 180 }, (_, i) => 1_000 + i * 5)
   return { times, lines: [times.map((time) => valueAt(time - 1_000))] }
 }
 
-test('an import is shown whole while it goes on, and flattens nothing afterwards', () => {
+test('a traffic spike is shown in full while it lasts, and does not flatten the curves afterwards', () => {
   const load = (from: number, to: number) =>
     scaleOf(quarter((second) => (second >= from && second < to ? 1_000 : 10 + (second % 3))))
   assert.deepEqual(load(800, 900), { top: 1_000, peak: undefined })
@@ -17,7 +17,7 @@ test('an import is shown whole while it goes on, and flattens nothing afterwards
   assert.equal(peak, 1_000)
 })
 
-test('work that comes and goes keeps its scale, and silence has one', () => {
+test('intermittent traffic keeps its scale, and an idle chart has a scale too', () => {
   const bursts = quarter((second) => (second % 300 < 60 ? 100 : 0))
   assert.deepEqual(scaleOf(bursts), { top: 100, peak: undefined })
   assert.equal(scaleOf(quarter(() => null)).top, 1)

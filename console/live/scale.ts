@@ -1,15 +1,15 @@
-// How high a chart reaches. One import a hundred times as large as all else would flatten the curves for as long as it is on the chart;
-// so what is over by a minute may reach beyond the upper edge.
+// Chooses the top of a chart's y-axis. One huge spike, such as an import, would flatten the curves for as long as it is on the chart,
+// so spikes older than a minute may be clipped.
 
 import type { Curves } from './history.ts'
 
 const LATEST_SECONDS = 60
-/** What is so many times as much as usual is shown whole. */
+/** Values up to this multiple of the typical value are never clipped. */
 const USUAL_TIMES = 4
 
 export interface Scale {
   readonly top: number
-  /** The largest value, where it lies above the top. */
+  /** The largest value if it exceeds `top`, otherwise undefined. */
   readonly peak: number | undefined
 }
 
@@ -19,7 +19,7 @@ export function scaleOf({ times, lines }: Curves): Scale {
   let latest = 0
   for (const line of lines) {
     for (const [i, value] of line.entries()) {
-      // Where nothing goes on, nothing is usual.
+      // Idle periods do not count towards the typical value.
       if (value === null || value <= 0) continue
       all.push(value)
       if ((times[i] ?? 0) >= since) latest = Math.max(latest, value)

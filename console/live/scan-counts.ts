@@ -1,4 +1,4 @@
-// What the filters of a search could and could not test, summed over its pages.
+// Counts of the records that a search's filters could and could not evaluate, summed over its pages.
 
 import type { RecordPage } from '../api/types.ts'
 
@@ -21,7 +21,7 @@ export function withPage(before: ScanCounts, page: RecordPage): ScanCounts {
   }
 }
 
-/** Adds the numbers. Of the other fields, the first is kept. */
+/** Adds the numeric fields. Other fields keep their value from `a`. */
 function summed<T extends object>(a: T | undefined, b: T | undefined): T | undefined {
   if (a === undefined || b === undefined) return a ?? b
   const sums = Object.entries(a).map(([name, value]: [string, unknown]) => [

@@ -1,4 +1,4 @@
-// Light or dark: as the system is, until the reader chooses.
+// The light or dark theme. It follows the system setting until the user chooses one.
 
 export type Theme = 'system' | 'light' | 'dark'
 
@@ -12,6 +12,6 @@ export function themeNow(): Theme {
 export function applyTheme(theme: Theme = themeNow()): void {
   localStorage.setItem(KEY, theme)
   document.documentElement.dataset['theme'] = theme
-  // Charts are drawn with colours of their own and have to be told.
+  // Charts are drawn on a canvas, so they must be notified to pick up the new colours.
   dispatchEvent(new Event('themechange'))
 }

@@ -4,7 +4,7 @@ import type { Api, Asked } from '../api/client.ts'
 import type { TopicRow } from '../api/types.ts'
 import { allTopics, type TopicList } from './topic-list.ts'
 
-/** Answers as a node with so many topics does. */
+/** A fake API of a node with `count` topics. */
 function nodeWith(count: number) {
   const topics = Array.from({ length: count }, (_, i) => ({ name: String(1000 + i) }) as TopicRow)
   const asked: Asked<'/topics'>[] = []
@@ -28,11 +28,11 @@ async function listed(count: number) {
   return { early, questions: node.asked.length }
 }
 
-test('few topics are there with one question', async () => {
+test('a short topic list takes one request', async () => {
   for (const count of [0, 1, 100]) assert.deepEqual(await listed(count), { early: [], questions: 1 })
 })
 
-test('of many, the first are shown while the others come', async () => {
+test('the first topics of a long list are shown while the rest load', async () => {
   const { early, questions } = await listed(501)
   assert.deepEqual([early.length, early[0]?.rows.length, early[0]?.next], [1, 100, '1099'])
   assert.equal(questions, 4)

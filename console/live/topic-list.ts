@@ -1,17 +1,17 @@
-// All topics, the first ones at once.
+// Loads all topics page by page, so that the first ones appear immediately.
 
 import type { Api, Asked } from '../api/client.ts'
 import type { TopicRow } from '../api/types.ts'
 
-/** So few are there at once. Not many more at a time follow, so that a search in between does not wait for them. */
+/** The first page is small so that it loads quickly. Later pages stay small so that they do not delay a search. */
 const FIRST_ROWS = 100
 const PAGE_ROWS = 200
-/** Whoever knows what to look for begins to type now; the node should have its hands free for that. */
+/** The pause after the first page. Users often start typing a search now, so the node should be free to serve it. */
 const PAUSE_MS = 300
 
 export interface TopicList {
   readonly rows: readonly TopicRow[]
-  /** What the next ones come after; null: these are all. */
+  /** The cursor for the next page, or null if the list is complete. */
   readonly next: string | null
 }
 

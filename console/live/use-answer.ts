@@ -1,5 +1,5 @@
-// A question to the API as part of a view: asked when the view appears, again as often as it wishes, and never while the page
-// is hidden. The last answer stays while the next one is on its way.
+// A hook that fetches API data for a view: on mount, then at an optional interval, and never while the page is hidden. The previous
+// response stays visible while the next one loads.
 
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import { ApiError, type Api } from '../api/client.ts'
@@ -9,14 +9,14 @@ import { useCell } from './use-cell.ts'
 export interface Answer<T> {
   readonly data: T | undefined
   readonly error: ApiError | undefined
-  /** Asks at once, after a change for example. */
+  /** Refetches immediately, for example after a change. */
   readonly again: () => void
 }
 
-/** What it has already may be given to `meanwhile`, to be shown where there is nothing yet. */
+/** Fetches a view's data. It may pass partial results to `meanwhile`, which are shown if there is no data yet. */
 export type Question<T> = (api: Api, signal: AbortSignal, meanwhile: (data: T) => void) => Promise<T>
 
-/** `key` names the question: with another one, the former answer goes. Without `everyMs` it is asked once. */
+/** `key` identifies the query: when it changes, the previous data is discarded. Without `everyMs` there is no polling. */
 export function useAnswer<T>(key: string, question: Question<T>, everyMs?: number): Answer<T> {
   const { api } = useApp()
   const locked = useCell(api.locked)

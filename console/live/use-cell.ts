@@ -1,4 +1,4 @@
-// A component that shows a cell is drawn again when the cell changes.
+// A hook that re-renders a component when a `Cell` changes.
 
 import { useEffect, useState } from 'preact/hooks'
 import type { Cell } from './cell.ts'
@@ -6,7 +6,7 @@ import type { Cell } from './cell.ts'
 export function useCell<T>(cell: Cell<T>): T {
   const [, draw] = useState({})
   useEffect(() => {
-    draw({}) // it may have changed between drawing and here
+    draw({}) // the cell may have changed between the render and this effect
     return cell.subscribe(() => draw({}))
   }, [cell])
   return cell.value

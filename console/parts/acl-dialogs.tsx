@@ -18,7 +18,7 @@ type AclForm = Omit<Acl, 'operation'>
 
 const BLANK = { host: '*', permission: 'allow', resource: 'topic', name: '', prefix: false } as const
 
-/** Without an `existing` ACL, it creates new ones, at first for `principal`. */
+/** Edits the `existing` ACL, or creates new ACLs with `principal` prefilled. */
 export function AclDialog(props: DialogProps & { readonly existing: Acl | undefined; readonly principal: string }) {
   const { existing, onChanged, onClose } = props
   const { api, done } = useApp()
@@ -136,7 +136,7 @@ function OperationChoice(props: {
   )
 }
 
-/** Kafka cannot change an ACL. The new ones are created first, so that clients are never without either. */
+/** Kafka cannot update an ACL in place. The new ACLs are created before the old one is deleted, so access has no gap. */
 async function replace(api: Api, old: Acl | undefined, acls: readonly Acl[]): Promise<void> {
   const stored: string[] = []
   try {

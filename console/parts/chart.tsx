@@ -1,4 +1,4 @@
-// A line chart over time, drawn by uPlot. What the pointer is at is said above it, and in words for who can't see it.
+// A time series chart drawn by uPlot. The values under the pointer appear above it, and screen readers get a text version.
 
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
@@ -8,7 +8,7 @@ import { clock } from '../words/format.ts'
 
 export interface Line {
   readonly name: string
-  /** Of the colours --line-1 to --line-7. */
+  /** The N of the CSS colour variable `--line-N`, from 1 to 7. */
   readonly colour: number
 }
 
@@ -17,7 +17,7 @@ export interface ChartProps {
   readonly lines: readonly Line[]
   readonly curves: Curves
   readonly format: (value: number | null | undefined) => string
-  /** What the lines come to now, for the heading. */
+  /** The current value, formatted for the heading. */
   readonly now: string
 }
 
@@ -86,7 +86,7 @@ function useThemeChange(changed: () => void): void {
   }, [])
 }
 
-/** A single moment would be drawn as the beginning of a day, so an empty one goes before it. */
+/** uPlot would draw a single data point as the start of a whole day, so an empty point is prepended. */
 function dataOf({ times, lines }: Curves): uPlot.AlignedData {
   const before = times.length === 1 ? [(times[0] ?? 0) - 1] : []
   return [[...before, ...times], ...lines.map((line): (number | null)[] => [...before.map(() => null), ...line])]
@@ -115,7 +115,7 @@ function optionsOf(
         label: name,
         stroke: colour(`line-${number}`),
         width: 1.5,
-        // A value between gaps is no line.
+        // An isolated value between gaps has no line, so draw it as a point.
         points: { show: isAlone, size: 4 },
       })),
     ],
@@ -143,18 +143,18 @@ function isAlone(_: uPlot, __: number, first: number, last: number): boolean {
 
 const SECONDS_MIN = 60
 
-/** A minute at least, so that the first curves begin at the right edge. Without data, uPlot gives null. */
+/** The x-axis spans at least a minute, so that new curves start at the right edge. uPlot passes null if there is no data. */
 function timeRange(from: number | null, to: number | null): [number, number] {
   const end = to ?? Date.now() / 1000
   return [Math.min(from ?? end, end - SECONDS_MIN), end]
 }
 
-/** With seconds only where the marks are that close. */
+/** Tick labels include seconds only if the ticks are less than a minute apart. */
 function timeLabels(_: uPlot, ticks: number[], __: number, ___: number, step: number): string[] {
   return ticks.map((tick) => clock(tick * 1000).slice(0, step < 60 ? 8 : 5))
 }
 
-/** A canvas knows no variables of the stylesheet; an element with that class shows what they come to. */
+/** A canvas cannot use CSS variables, so the colour is read from a temporary element with the class `name`. */
 function colourOf(parent: HTMLElement, name: string): string {
   const probe = parent.appendChild(document.createElement('i'))
   probe.className = name

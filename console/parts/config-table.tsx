@@ -1,4 +1,4 @@
-// Settings with what they do, found by name or by their documentation, and changed where they can be.
+// A table of configs with their documentation. Users can search both, and edit the configs that are writable.
 
 import { useState } from 'preact/hooks'
 import type { ConfigChange, ConfigEntry } from '../api/types.ts'

@@ -1,4 +1,4 @@
-// The schema or format of a decoded key or value, or why it was not decoded.
+// Shows the schema or format of a decoded key or value, or why it was not decoded.
 
 import type { RecordRow } from '../api/types.ts'
 import { href } from '../live/route.ts'

@@ -1,4 +1,4 @@
-// A question to the reader above the page: the browser's own dialog, which keeps the focus, and closes with Escape.
+// Modal dialogs, built on the browser's `<dialog>`, which traps the focus and closes on Escape.
 
 import type { ComponentChildren } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
@@ -20,10 +20,10 @@ export function Dialog(props: {
   )
 }
 
-/** A dialog that does something. What the node refuses is shown in it, and it stays open. */
+/** A dialog that submits an action. If the node rejects it, the dialog shows the error and stays open. */
 export function FormDialog(props: {
   readonly title: string
-  /** On the button: what will happen. */
+  /** The label of the submit button. */
   readonly action: string
   readonly danger?: boolean
   readonly wide?: boolean

@@ -1,4 +1,4 @@
-// Before a node is stopped for a while: what it leads moves to the others, so that no client waits.
+// The drain action: moves leadership off a node before it is stopped, so that clients are not interrupted.
 
 import { useState } from 'preact/hooks'
 import type { NodeStatus } from '../api/types.ts'

@@ -1,4 +1,4 @@
-// Events, each in one line.
+// A list of cluster events, one per line.
 
 import type { ClusterEvent } from '../api/types.ts'
 import { clock, count, moment } from '../words/format.ts'
@@ -6,7 +6,7 @@ import { Name } from './name.tsx'
 
 export function EventList(props: {
   readonly events: readonly ClusterEvent[]
-  /** With the particulars. */
+  /** Whether to show each event's detail fields. */
   readonly fields?: boolean
 }) {
   return (

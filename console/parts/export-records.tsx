@@ -10,7 +10,7 @@ const formats = [
   { label: 'CSV', extension: 'csv', type: 'text/csv', linesOf: csvLines },
 ]
 
-/** `records` are saved in their order. */
+/** Buttons that save `records`, in the given order. */
 export function ExportRecords(props: { readonly topic: string; readonly records: readonly RecordRow[] }) {
   const { topic, records } = props
   const [isRaw, setRaw] = useState(false)

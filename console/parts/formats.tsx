@@ -1,4 +1,4 @@
-// Selects how keys and values are read that one of Kafka's standard serializers wrote.
+// Selects the format for keys and values that were written by one of Kafka's standard serializers.
 
 import { formatsOfSize, PRIMITIVE_FORMATS, type PrimitiveFormat } from '../../src/base/primitive-formats.ts'
 import type { RecordRow } from '../api/types.ts'
@@ -48,7 +48,7 @@ export function FormatSelect({ part, search, find }: Props) {
   )
 }
 
-/** The formats that every key or value fits by its size, if some are binary and none was decoded. */
+/** Guesses formats from the common size of all keys or values. Applies only if some are binary and none was decoded. */
 export function likelyFormats(records: readonly RecordRow[], part: Part): PrimitiveFormat[] {
   const given = records.filter((record) => record[part] !== null)
   const [size, otherSize] = new Set(given.map((record) => record[`${part}Bytes`]))

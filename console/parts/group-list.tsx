@@ -47,7 +47,7 @@ export function GroupTable(props: {
   readonly groups: readonly GroupRow[]
   readonly complete: boolean
   readonly search?: string
-  /** Shown where it is certain that there are no such groups. */
+  /** The content to show when the list is both complete and empty. */
   readonly none: ComponentChildren
 }) {
   const { groups, complete, search = '', none } = props

@@ -68,7 +68,7 @@ export function HeldBackPanel({ topic }: { readonly topic: string }) {
   )
 }
 
-/** Above a list of committed messages. `partition`: the one that is shown; empty for all. */
+/** A notice for the top of a read_committed message list. `partition` is the displayed partition, or empty for all. */
 export function HeldBackNotice(props: { readonly topic: string; readonly partition: string }) {
   const held = useHeldBack(props.topic).held.filter(
     ({ partition }) => props.partition === '' || props.partition === String(partition),

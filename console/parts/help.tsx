@@ -1,4 +1,4 @@
-// The keys, listed.
+// The dialog that lists the keyboard shortcuts.
 
 import type { KeyedView } from '../live/keys.ts'
 import { Dialog } from './dialog.tsx'

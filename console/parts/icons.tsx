@@ -1,4 +1,4 @@
-// The few signs of the console, as lines in the colour of the text around them.
+// The console's icons, drawn as strokes in the current text colour.
 
 const shapes = {
   up: 'M3 8.5l3.2 3.2L13 5',

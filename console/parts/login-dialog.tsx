@@ -1,5 +1,5 @@
-// Asks who the reader is: by name and password, or by the token where the node wants one. A session is the browser's, and no script can
-// read it; the token is kept for this tab alone.
+// The login dialog: user name and password, or a token if the node requires one. Scripts cannot read the session cookie, and the
+// token is stored for this tab only.
 
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { ApiError } from '../api/client.ts'
@@ -9,7 +9,7 @@ import { Field } from './dialog.tsx'
 
 const NOT_TAKEN = 'Authentication failed. Check what you entered.'
 
-/** Without `onClose` there is no way but to log in. */
+/** Without `onClose`, the dialog cannot be dismissed until the user logs in. */
 export function LoginDialog({ onClose }: { readonly onClose?: () => void }) {
   const { api, login } = useApp()
   const ways = useCell(login.who)?.ways ?? ['token']
@@ -22,7 +22,7 @@ export function LoginDialog({ onClose }: { readonly onClose?: () => void }) {
   const dialog = useRef<HTMLDialogElement>(null)
   useEffect(() => {
     dialog.current?.showModal()
-    // When the page came, the node may not have known how one logs in.
+    // Ask again, because the node may not have known its login methods when the page loaded.
     void login.recognise()
   }, [])
   const submit = async (): Promise<void> => {

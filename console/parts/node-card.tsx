@@ -1,4 +1,4 @@
-// One node of the cluster: is it up, what does it do, how is it.
+// A card for one node: its status, its roles and its health.
 
 import type { ClusterStatus, NodeStatus, UpStats } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
@@ -81,7 +81,7 @@ function NodeCard(props: { readonly node: NodeStatus; readonly cluster: ClusterS
   )
 }
 
-/** Which of the seven colours a node has, everywhere. */
+/** The node's colour, from 1 to 7. It is the same throughout the console. */
 export function lineOf(nodeId: number): number {
   return ((nodeId - 1) % 7) + 1
 }

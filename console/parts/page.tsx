@@ -1,4 +1,4 @@
-// The frame of every view: its title, what can be done here, its content.
+// The layout of every view: title, actions and content.
 
 import type { ComponentChildren } from 'preact'
 import { useEffect } from 'preact/hooks'
@@ -7,7 +7,7 @@ import { Name } from './name.tsx'
 
 export function Page(props: {
   readonly title: string
-  /** Where this lies: a link back. */
+  /** The link to the parent page. */
   readonly above?: { readonly name: string; readonly href: string }
   readonly actions?: ComponentChildren
   readonly children: ComponentChildren

@@ -6,7 +6,7 @@ export interface Pair {
 }
 
 export function Pairs(props: {
-  /** What one pair is, in lower case: `header`. */
+  /** The lower-case noun for one pair, such as `header`. */
   readonly noun: string
   readonly title: string
   readonly pairs: readonly Pair[]

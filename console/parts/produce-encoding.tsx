@@ -1,4 +1,5 @@
-// How the produce dialog encodes a key or value. It starts with what the topic's consumers expect, and warns of plain text there.
+// Chooses how the produce dialog encodes a key or value. It defaults to what the topic's consumers expect, and warns if plain text
+// would not match.
 
 import { useState } from 'preact/hooks'
 import { PRIMITIVE_FORMATS, type PrimitiveFormat } from '../../src/base/primitive-formats.ts'
@@ -11,11 +12,11 @@ import { Caveat } from './state.tsx'
 
 type Encoding = 'schema' | PrimitiveFormat
 
-/** What is known of the keys or the values of a topic. */
+/** The encoding that a topic's keys or values appear to use. */
 interface Expected {
-  /** The subject that is named after the topic, or else that of its newest message. */
+  /** The subject named after the topic, or else the subject of the topic's newest message. */
   readonly subject: string | undefined
-  /** For Protobuf, that of its newest message. */
+  /** The Protobuf message type of the topic's newest message. */
   readonly message: string | undefined
   readonly binaryFormats: readonly PrimitiveFormat[]
   /** False if the registry or the topic could not be read. */
@@ -28,7 +29,7 @@ const SAMPLE = 10
 const PARTS: readonly Part[] = ['key', 'value']
 
 interface Encodings {
-  /** The topic was examined, or could not be. */
+  /** True once the lookup of the topic's encodings has finished or failed. */
   readonly isReady: boolean
   readonly expected: Readonly<Record<Part, Expected>> | undefined
   readonly requestFields: object
@@ -53,7 +54,7 @@ export function useEncodings(search: Search): Encodings {
   }
 }
 
-/** `given`: the parts that are not null. */
+/** `given` says whether the key and the value are non-null. */
 export function EncodingFields(props: {
   readonly encodings: Encodings
   readonly given: Readonly<Record<Part, boolean>>
@@ -106,7 +107,10 @@ function defaultEncoding(search: Search, part: Part, expected: Expected | undefi
   return search[`${part}Format`] || (expected?.subject === undefined ? 'string' : 'schema')
 }
 
-/** The fields of the request. Plain text names no format unless the reader was warned, so that the node can still warn. */
+/**
+ * The encoding fields of the produce request. Plain text sends a format only if the user was warned, so that otherwise the node can
+ * still warn.
+ */
 function encodingFields(part: Part, encoding: Encoding, expected: Expected | undefined): object {
   const { subject, message } = expected ?? {}
   if (encoding === 'schema') return { [`${part}Schema`]: subject, [`${part}Message`]: message }

@@ -1,4 +1,4 @@
-// The records of a share group: its totals, and the same figures for each partition.
+// The record counts of a share group, in total and per partition.
 
 import type { GroupOffset, QueueFigures } from '../api/types.ts'
 import { count, many } from '../words/format.ts'

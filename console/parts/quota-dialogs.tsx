@@ -13,7 +13,7 @@ interface DialogProps {
   readonly onClose: () => void
 }
 
-/** The combinations that Kafka allows. */
+/** The entity type combinations that Kafka allows. */
 const SCOPES: Readonly<Record<string, readonly EntityType[]>> = {
   User: ['user'],
   'Client ID': ['clientId'],
@@ -21,7 +21,7 @@ const SCOPES: Readonly<Record<string, readonly EntityType[]>> = {
   'IP address': ['ip'],
 }
 
-/** Without an `existing` row, it also asks for the entity. */
+/** Edits the `existing` quotas, or asks for an entity and creates quotas for it. */
 export function QuotaDialog({ existing, onDone, onClose }: DialogProps & { readonly existing: QuotaRow | undefined }) {
   const { api, done } = useApp()
   const [entity, setEntity] = useState<Entity>(existing?.entity ?? { user: '' })

@@ -1,4 +1,4 @@
-// The partitions that are moving: from where to where, how far each is, and how long all will take.
+// Shows the ongoing partition reassignments: source and target replicas, progress and estimated time remaining.
 
 import { href } from '../live/route.ts'
 import { useAnswer } from '../live/use-answer.ts'
@@ -10,7 +10,7 @@ import { Problem } from './state.tsx'
 
 const SHOWN = 20
 const EVERY_MS = 2000
-/** The metadata log has no page. */
+/** The metadata log has no topic page to link to. */
 const METADATA_TOPIC = '__cluster_metadata'
 
 export function Reassignments() {

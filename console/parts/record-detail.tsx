@@ -1,4 +1,4 @@
-// An opened record: its whole key, headers and value.
+// An expanded record with its full key, headers and value.
 
 import { useMemo, useState } from 'preact/hooks'
 import type { Data, RecordRow } from '../api/types.ts'
@@ -84,7 +84,7 @@ function Bytes({ data, asHex }: { readonly data: Data; readonly asHex: boolean }
 
 function Copy({ label, text }: { readonly label: string; readonly text: string }) {
   const [outcome, setOutcome] = useState<string>()
-  // Browsers offer the clipboard only to pages from this machine or over TLS.
+  // The clipboard API is available only on localhost or over TLS.
   if (!isSecureContext) return null
   const copy = (): void => {
     navigator.clipboard.writeText(text).then(

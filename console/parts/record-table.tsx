@@ -1,4 +1,4 @@
-// Records in lines; each opens to all that is known of it.
+// A table of records. Each row expands to show the full record.
 
 import { useState } from 'preact/hooks'
 import type { Data, RecordRow } from '../api/types.ts'
@@ -11,7 +11,7 @@ const NO_TIMESTAMP = -1
 
 export function RecordTable(props: {
   readonly records: readonly RecordRow[]
-  /** One is being read. */
+  /** Called when the user expands a record. */
   readonly onOpen: () => void
 }) {
   const [open, setOpen] = useState<string | undefined>(undefined)
@@ -63,7 +63,7 @@ function Line(props: { readonly record: RecordRow; readonly open: boolean; reado
           aria-expanded={open}
           aria-label={`Message ${record.offset} of partition ${record.partition}`}
           onClick={(event) => {
-            event.stopPropagation() // the whole line does the same
+            event.stopPropagation() // the row has the same click handler
             toggle()
           }}
         >
@@ -86,7 +86,7 @@ function Line(props: { readonly record: RecordRow; readonly open: boolean; reado
 function Time({ record }: { readonly record: RecordRow }) {
   const { timestampMs: atMs, exactTimestamp } = record
   if (atMs === NO_TIMESTAMP) return <i class="quiet">none</i>
-  // A producer may set any 64-bit number.
+  // A producer may set any 64-bit timestamp, even one outside the range of `Date`.
   if (Number.isNaN(new Date(atMs).getTime())) return <>{exactTimestamp ?? atMs} ms</>
   const [date, time] = moment(atMs).split(' ')
   return (

@@ -1,4 +1,4 @@
-// Who holds a partition: the leader filled, those in sync outlined, those behind in the colour of a warning.
+// Shows a partition's replicas: the leader is filled, in-sync replicas are outlined, and lagging ones have the warning colour.
 
 import type { PartitionDetail } from '../api/types.ts'
 

@@ -13,7 +13,7 @@ import { TimeInput } from './time-input.tsx'
 
 type Target = 'earliest' | 'latest' | 'time' | 'offset'
 
-/** The time and the offset are as typed. */
+/** The target of the reset. `time` and `offset` hold the raw input text. */
 interface Goal {
   readonly target: Target
   readonly time: string

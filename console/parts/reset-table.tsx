@@ -5,7 +5,7 @@ import { count } from '../words/format.ts'
 
 export interface ResetChoice {
   readonly excluded: ReadonlySet<number>
-  /** As typed, by partition. */
+  /** The raw input text of each partition's offset. */
   readonly offsets: ReadonlyMap<number, string>
 }
 
@@ -14,7 +14,7 @@ export function ResetTable(props: {
   readonly committed: readonly GroupOffset[]
   readonly isShare: boolean
   readonly moves: readonly OffsetMove[]
-  /** Undefined: the reset is not to an offset, so none can be typed. */
+  /** The offset typed for all partitions. Undefined if the reset target is not an offset, in which case none can be entered. */
   readonly commonOffset: string | undefined
   readonly choice: ResetChoice
   readonly onChange: (choice: ResetChoice) => void

@@ -1,4 +1,4 @@
-// Where to begin with the records of a topic, and which of them to show.
+// The record search form: the start position and the filters.
 
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { Search } from '../live/records.ts'
@@ -84,11 +84,11 @@ export function SearchForm(props: { readonly search: Search; readonly find: (cha
   )
 }
 
-/** What is typed is told once the typing rests. A value from elsewhere, such as a link, takes its place. */
+/** Debounces an input: calls `done` once typing pauses. An outside change of `value`, such as a link, replaces the text. */
 function useTyped(value: string, done: (value: string) => void): [string, (value: string) => void] {
   const [typed, setTyped] = useState(value)
   useLayoutEffect(() => setTyped(value), [value])
-  // The timer ends with the drawing that outdates it. A plain effect would let it run for another frame.
+  // A layout effect cancels the timer in the render that supersedes it. A plain effect would do so one frame later.
   useLayoutEffect(() => {
     if (typed === value) return undefined
     const timer = setTimeout(() => done(typed), TYPING_MS)
@@ -97,7 +97,7 @@ function useTyped(value: string, done: (value: string) => void): [string, (value
   return [typed, setTyped]
 }
 
-/** A search field for a search that the node carries out. */
+/** A debounced search field for server-side searches. */
 export function TypedSearch(props: {
   readonly label: string
   readonly value: string
@@ -107,7 +107,7 @@ export function TypedSearch(props: {
   return <SearchField label={props.label} value={typed} onChange={setTyped} />
 }
 
-/** Searches once what was typed is a time. */
+/** A time field that triggers the search once its text is a valid time. */
 function Time(props: { readonly value: string; readonly done: (value: string) => void }) {
   const [typed, setTyped] = useTyped(props.value, (text) => {
     if (readTime(text).ok) props.done(text)

@@ -1,4 +1,4 @@
-// The search field of a view; the key `/` leads to it from anywhere.
+// The search field of a view. The `/` key focuses it.
 
 import { Icon } from './icons.tsx'
 

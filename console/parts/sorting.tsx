@@ -1,4 +1,4 @@
-// Tables that sort by a click on a heading, and show long lists a page at a time.
+// Tables that sort on a heading click and paginate long lists.
 
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
@@ -7,11 +7,11 @@ import { type Order, sorted } from '../words/order.ts'
 
 export interface Column<T> {
   readonly title: string
-  /** What it is sorted by; absent in a column of links or buttons. */
+  /** The sort key. Absent for a column of links or buttons. */
   readonly value?: (row: T) => string | number | null
   readonly show?: (row: T) => ComponentChildren
   readonly number?: boolean
-  /** Left out where there is little room. */
+  /** Whether to hide the column on narrow screens. */
   readonly minor?: boolean
 }
 
@@ -22,9 +22,9 @@ export function SortedTable<T>(props: {
   readonly columns: readonly Column<T>[]
   readonly rows: readonly T[]
   readonly keyOf: (row: T) => string
-  /** Begins with another page when it changes: a search. */
+  /** The table returns to its first page when this value changes, for example with the search text. */
   readonly first?: string
-  /** Begins with the largest of the first column. */
+  /** Whether the initial sort, by the first column, is descending. */
   readonly down?: boolean
 }) {
   const { columns, rows } = props
@@ -83,7 +83,7 @@ function Heading<T>(props: {
     )
   const chosen = order.column === index
   const direction = order.down ? 'descending' : 'ascending'
-  // Of numbers, the large ones are looked for first.
+  // Numeric columns sort descending first, because users usually look for the largest values.
   const down = chosen ? !order.down : column.number === true
   return (
     <th class={classOf(column)} aria-sort={chosen ? direction : 'none'}>

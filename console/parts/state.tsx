@@ -1,4 +1,4 @@
-// What stands in place of content: not there yet, nothing there, or not to be had. Each says what to do.
+// Loading, empty and error placeholders. Each tells the user what to do next.
 
 import type { ComponentChildren } from 'preact'
 import type { ApiError } from '../api/client.ts'
@@ -27,7 +27,7 @@ export function Problem(props: { readonly error: ApiError; readonly again?: (() 
   )
 }
 
-/** Above content that is incomplete or out of date. */
+/** A warning shown above content that is incomplete or out of date. */
 export function Caveat({ children }: { readonly children: ComponentChildren }) {
   return (
     <p class="caveat" role="status">
@@ -36,7 +36,7 @@ export function Caveat({ children }: { readonly children: ComponentChildren }) {
   )
 }
 
-/** The response once it has arrived, marked while it cannot be refreshed; without one, the reason. */
+/** Renders the response once it has arrived, with a warning while refreshes fail. Without a response it shows the error. */
 export function Loaded<T>(props: { readonly answer: Answer<T>; readonly children: (data: T) => ComponentChildren }) {
   const { data, error, again } = props.answer
   if (data !== undefined) {

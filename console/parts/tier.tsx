@@ -1,11 +1,11 @@
-// What of a tiered topic is in the bucket, and what is on disk.
+// Shows how much of a tiered topic is in tiered storage and how much is on local disk.
 
 import type { PartitionDetail, TopicDetail } from '../api/types.ts'
 import { bytes, count, UNKNOWN } from '../words/format.ts'
 import { Panel } from './page.tsx'
 import { type Column, SortedTable } from './sorting.tsx'
 
-/** Offsets that the bucket does not have yet. */
+/** The number of offsets not yet uploaded to tiered storage, or null if unknown. */
 function untiered({ tier, logStart, highWatermark }: PartitionDetail): number | null {
   if (logStart === null || highWatermark === null) return null
   return Math.max(0, highWatermark - Math.max(logStart, tier?.end ?? 0))

@@ -1,4 +1,4 @@
-// A time as people write it, with how it is understood.
+// An input for absolute or relative times that shows how the text is interpreted.
 
 import { understood } from '../words/when.ts'
 

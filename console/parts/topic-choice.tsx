@@ -1,4 +1,4 @@
-// Asks for a topic by name.
+// A topic picker with search.
 
 import { useState } from 'preact/hooks'
 import { useAnswer } from '../live/use-answer.ts'

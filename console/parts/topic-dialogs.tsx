@@ -1,4 +1,4 @@
-// What changes a topic as a whole, each after a question.
+// Confirmation dialogs that delete a topic, empty it or add partitions.
 
 import { useState } from 'preact/hooks'
 import { useApp } from '../live/app.ts'

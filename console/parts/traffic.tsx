@@ -1,4 +1,4 @@
-// What goes through the cluster, and how long clients wait for it.
+// Charts of cluster throughput and request latency.
 
 import { useMemo } from 'preact/hooks'
 import { useApp } from '../live/app.ts'

@@ -18,7 +18,7 @@ export function TransactionState({ state }: { readonly state: string }) {
   return <span class={`mark ${mood}`}>{state}</span>
 }
 
-/** Nothing unless the transaction is undecided. */
+/** Renders nothing unless the transaction is still undecided. */
 export function AbortButton(props: {
   readonly transaction: TransactionRow | null
   readonly onAbort: (transaction: TransactionRow) => void

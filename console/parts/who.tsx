@@ -1,4 +1,4 @@
-// Who the reader is, at the foot of the rail. Where nobody can log in, nothing stands there.
+// Shows the current user at the bottom of the sidebar. Renders nothing if the node offers no login.
 
 import { useState } from 'preact/hooks'
 import { nameOf } from '../api/login.ts'

@@ -1,4 +1,4 @@
-// ACLs: listed, filtered, created, changed, deleted.
+// The ACL view: lists, filters, creates, edits and deletes ACLs.
 
 import { useState } from 'preact/hooks'
 import type { Acl } from '../api/types.ts'
@@ -36,7 +36,7 @@ const columns: readonly Column<Acl>[] = [
   { title: 'Host', value: ({ host }) => host, show: ({ host }) => <Name text={host} /> },
 ]
 
-/** The order among ACLs that the sorted column does not tell apart. */
+/** The tie-breaking sort key for ACLs that are equal in the sorted column. */
 const byResource = ({ resource, name, operation }: Acl): string => `${resource} ${name} ${operation}`
 
 export function Acls({ query: { search = '', principal = '' } }: ViewProps) {

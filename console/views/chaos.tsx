@@ -1,4 +1,4 @@
-// Reports of `chronik chaos`: what was broken on purpose, and that nothing was lost.
+// Lists the reports of `chronik chaos` runs: the injected faults, and whether any data was lost.
 
 import { API_PATH } from '../../src/admin/api-path.ts'
 import { ApiError, filled } from '../api/client.ts'
@@ -73,7 +73,7 @@ function Nothing({ directory }: { readonly directory: string | null }) {
   )
 }
 
-/** A link can't send a token; with one, the report is fetched and kept as a file. */
+/** A link can't send a token, so with token authentication the report is fetched and downloaded as a file. */
 function ReportLink({ report }: { readonly report: ChaosReport }) {
   const { api, done } = useApp()
   const { target } = filled('/chaos/{id}/html', { id: report.id })

@@ -1,4 +1,4 @@
-// The settings of each node, with what they do.
+// The configs of each node, with their documentation.
 
 import type { ClusterStatus, ConfigChange } from '../api/types.ts'
 import { useApp } from '../live/app.ts'

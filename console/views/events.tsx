@@ -1,4 +1,4 @@
-// What happened in the cluster, newest first, by day.
+// The cluster's events, newest first and grouped by day.
 
 import { useState } from 'preact/hooks'
 import type { ClusterEvent } from '../api/types.ts'
@@ -14,7 +14,7 @@ import type { ViewProps } from './views.ts'
 
 const SHOWN = 200
 
-/** What each kind of event is about. */
+/** The label of each event kind. */
 const kinds: Readonly<Record<string, string>> = {
   election: 'Elections',
   'leader-change': 'Leader changes',

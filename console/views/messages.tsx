@@ -1,4 +1,4 @@
-// The records of a topic: found by offset, time and content, followed live, exported and produced.
+// The message browser: searches a topic's records by offset, time and content, and tails, exports and produces them.
 
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { useApp } from '../live/app.ts'

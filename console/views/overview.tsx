@@ -1,4 +1,4 @@
-// The cluster at a glance: whether writes go on, who does what, how much goes through, what happened last.
+// The cluster overview: write availability, node roles, throughput and recent events.
 
 import type { ClusterStatus } from '../api/types.ts'
 import { useApp } from '../live/app.ts'

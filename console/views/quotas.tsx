@@ -1,4 +1,4 @@
-// Client quotas: listed by the user, client ID or IP address that they apply to, set and removed.
+// The client quota view: lists, sets and removes quotas by user, client ID or IP address.
 
 import { useState } from 'preact/hooks'
 import type { QuotaRow } from '../api/types.ts'
@@ -20,7 +20,7 @@ type Open = { readonly dialog: 'create' } | { readonly dialog: 'edit' | 'delete'
 
 const nameOf = ({ entity }: QuotaRow): string => entityText(entity)
 
-/** A kind of quota that nobody has gets no column. */
+/** Quota types that no entity uses get no column. */
 function columnsOf(rows: readonly QuotaRow[]): readonly Column<QuotaRow>[] {
   const used = QUOTA_TYPES.filter(({ name }) => rows.some(({ values }) => name in values))
   return [

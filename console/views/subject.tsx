@@ -136,6 +136,6 @@ function Version(props: { readonly subject: string; readonly version: number; re
 const textOf = ({ schemaType, schema }: SchemaVersion): string =>
   schemaType === 'PROTOBUF' ? schema.trimEnd() : (indentedJson(schema) ?? schema)
 
-/** A reference without a context lies in the context of the subject that has it. */
+/** Qualifies a referenced subject. A reference without a context inherits the context of the referring subject. */
 const qualified = (referenced: string, subject: string): string =>
   referenced.startsWith(':.') ? referenced : (/^:\.[^:]+:/.exec(subject)?.[0] ?? '') + referenced

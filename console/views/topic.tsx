@@ -1,4 +1,4 @@
-// One topic: where its partitions are, how it is set, what can be done with it.
+// The view of one topic: its partitions and replicas, its configs and its actions.
 
 import { useState } from 'preact/hooks'
 import type { ConfigChange, PartitionDetail } from '../api/types.ts'
@@ -17,7 +17,7 @@ import { AddPartitions, DeleteTopic, EmptyTopic } from '../parts/topic-dialogs.t
 import { bytes, count } from '../words/format.ts'
 
 const AGAIN_MS = 3000
-/** All groups of the cluster are asked. */
+/** The refresh interval of the topic's consumer groups. It is long because the request queries every group. */
 const READERS_AGAIN_MS = 10_000
 const READERS_SHOWN = 100
 

@@ -1,4 +1,4 @@
-// All topics: found by name, sorted by what matters, created here. One of them has its own view.
+// The topic list, with search, sorting and topic creation. A topic name in the path opens that topic's view.
 
 import { useState } from 'preact/hooks'
 import type { TopicRow } from '../api/types.ts'
@@ -50,7 +50,7 @@ function List({ query }: { readonly query: ViewProps['query'] }) {
     (api, signal, meanwhile) => allTopics(api, { internal }, signal, meanwhile),
     AGAIN_MS,
   )
-  // Until all are here, the node searches.
+  // Search on the server until the full list has loaded.
   const early = search !== '' && listed.data?.next !== null
   const found = useAnswer(early ? `topics ${internal} ${search}` : '', (api, signal) =>
     early ? someTopics(api, { internal, search }, signal) : NONE,
@@ -99,7 +99,7 @@ function Found({ rows, search }: { readonly rows: readonly TopicRow[]; readonly 
   return <SortedTable label="Topics" columns={columns} rows={found} keyOf={({ name }) => name} first={search} />
 }
 
-/** The larger, the worse. */
+/** A sort key for topic health. Larger is worse. */
 function troubleOf({ offline, underReplicated }: TopicRow): number {
   return offline * 1e6 + underReplicated
 }

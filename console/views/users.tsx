@@ -1,4 +1,4 @@
-// SCRAM users: listed, created, given a new password, deleted.
+// The SCRAM user view: lists, creates and deletes users, and changes passwords.
 
 import { useState } from 'preact/hooks'
 import { invalidInput } from '../api/client.ts'
@@ -69,7 +69,7 @@ interface DialogProps {
   readonly onClose: () => void
 }
 
-/** Without an `existing` user, it creates one. */
+/** Changes the password of the `existing` user, or creates a new user. */
 function PasswordDialog({ existing, onDone, onClose }: DialogProps & { readonly existing: string | undefined }) {
   const { api, done } = useApp()
   const [name, setName] = useState(existing ?? '')

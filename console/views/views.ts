@@ -1,4 +1,4 @@
-// The views in the order of the menu, with their places in the address and their keys.
+// The views in menu order, with their URL paths and shortcut keys.
 
 import type { ComponentType } from 'preact'
 import type { KeyedView } from '../live/keys.ts'
@@ -17,7 +17,7 @@ import { Transactions } from './transactions.tsx'
 import { Users } from './users.tsx'
 
 export interface ViewProps {
-  /** What follows the view's own name in the address. */
+  /** The URL path segments after the view's name. */
   readonly path: readonly string[]
   readonly query: Readonly<Record<string, string>>
 }

@@ -5,7 +5,7 @@ import { visibleName } from './visible.ts'
 
 export const CLUSTER_RESOURCE_NAME = 'kafka-cluster'
 
-/** With the operations that Kafka checks on each; `all` is valid for every type. */
+/** Each resource type with the operations that Kafka checks on it. `all` is valid for every type. */
 export const ACL_RESOURCES: Readonly<
   Record<Acl['resource'], { readonly label: string; readonly operations: readonly Acl['operation'][] }>
 > = {
@@ -23,17 +23,17 @@ export const ACL_RESOURCES: Readonly<
   user: { label: 'User', operations: ['createTokens', 'describeTokens'] },
 }
 
-/** `describeConfigs` is `DescribeConfigs`. */
+/** Capitalizes the word: `describeConfigs` becomes `DescribeConfigs`. */
 export function aclLabel(word: Acl['operation'] | Acl['permission']): string {
   return word.charAt(0).toUpperCase() + word.slice(1)
 }
 
-/** Equal for equal ACLs only. */
+/** A string that uniquely identifies an ACL. */
 export function aclKey({ principal, host, permission, operation, resource, name, prefix }: Acl): string {
   return JSON.stringify([principal, host, permission, operation, resource, name, prefix])
 }
 
-/** `Allow Read on Topic orders for User:alice`. */
+/** Describes an ACL, for example `Allow Read on Topic orders for User:alice`. */
 export function aclSentence(acl: Acl): string {
   const { principal, host, permission, operation, resource, name, prefix } = acl
   const what = `${ACL_RESOURCES[resource].label} ${prefix ? 'prefix ' : ''}${visibleName(name)}`

@@ -1,11 +1,11 @@
-// Large numbers of settings are said in words.
+// Tests the human-readable form of large config values.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ConfigEntry } from '../api/types.ts'
 import { amountOf } from './amount.ts'
 
-test('by unit, or by name', () => {
+test("the unit comes from the config's metadata or from its name", () => {
   const of = (name: string, value: string | null, unit?: ConfigEntry['unit']) => amountOf({ name, value, unit })
   assert.equal(of('retention.ms', '604800000'), '7 d')
   assert.equal(of('segment.bytes', '1073741824'), '1.07 GB')

@@ -1,13 +1,13 @@
-// Settings are plain numbers; this says what they come to: 604800000 of `ms` is 7 days.
+// Formats numeric config values for humans: 604800000 ms is shown as 7 days.
 
 import type { ConfigEntry } from '../api/types.ts'
 import { bytes, duration } from './format.ts'
 
-/** Undefined where the number says it as well, or is none. */
+/** Returns undefined if the value is not a number or is already readable as it is. */
 export function amountOf({ name, value, unit }: Pick<ConfigEntry, 'name' | 'value' | 'unit'>) {
   const number = Number(value)
   if (value === null || value === '' || !Number.isFinite(number) || number < 1000) return undefined
-  // The largest number that fits stands for "never" or "all".
+  // The maximum 64-bit value conventionally means "never" or "unlimited".
   if (number >= 2 ** 53) return 'no limit'
   const kind = unit ?? /(ms|bytes)(\.|$)/.exec(name)?.[1]
   if (kind === 'ms') return duration(number)

@@ -1,10 +1,10 @@
-// Whatever bytes a record has can be looked at.
+// Tests that any record bytes can be displayed.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { bestForm, prettyJson, preview, shown, whole } from './data.ts'
 
-test('each value in the form that says most', () => {
+test('each value gets its most readable format', () => {
   assert.equal(bestForm({ text: '{"a":1}' }), 'json')
   assert.equal(bestForm({ text: '{"a":' }), 'text')
   assert.equal(bestForm({ text: '12' }), 'text')
@@ -13,7 +13,7 @@ test('each value in the form that says most', () => {
   assert.equal(prettyJson({ text: '{"a":[1]}' }), '{\n  "a": [\n    1\n  ]\n}')
 })
 
-test('text is shown as it is, and anything as digits', () => {
+test('text is shown unchanged, and any bytes can be shown as hex', () => {
   assert.equal(shown({ text: 'a\n b' }, 'text'), 'a\n b')
   assert.equal(preview({ text: 'a\n  b' }), 'a b')
   assert.equal(preview({ base64: 'AP8=' }), '00 ff')
@@ -23,7 +23,7 @@ test('text is shown as it is, and anything as digits', () => {
   assert.equal(shown(null, 'hex'), '')
 })
 
-test('a preview says that it is cut, and an opened record is not', () => {
+test('a preview marks its truncation, and an expanded record is not truncated', () => {
   const [text, base64] = ['k'.repeat(301), Buffer.alloc(33).toString('base64')]
   assert.deepEqual([preview({ text }).slice(-2), preview({ base64 }).slice(-4)], ['k…', '00 …'])
   assert.equal(preview({ text: text.slice(1) }), text.slice(1))

@@ -1,4 +1,4 @@
-// The bytes of a record as people can read them: as text, as JSON, as hexadecimal digits.
+// Formats a record's bytes as text, JSON or hex.
 
 import type { Data, RecordRow } from '../api/types.ts'
 import { indentedJson } from './pretty-json.ts'
@@ -10,7 +10,7 @@ export function readable(data: Data, decoded: RecordRow['valueDecoded']): Data {
   return decoded?.json === undefined ? data : { text: decoded.json }
 }
 
-/** The form that says most: JSON where it is an object or a list, hexadecimal digits where it is no text. */
+/** The most readable format: JSON for an object or array, hex for binary data, otherwise text. */
 export function bestForm(data: Data): Form {
   if (data === null || 'base64' in data) return data === null ? 'text' : 'hex'
   return prettyJson(data) === undefined ? 'text' : 'json'
@@ -23,12 +23,12 @@ export function shown(data: Data, form: Form): string {
   return 'text' in data ? data.text : new TextDecoder().decode(bytesOf(data))
 }
 
-/** Undefined where it is not a JSON object or array. */
+/** Returns undefined if the data is not a JSON object or array. */
 export function prettyJson(data: Data): string | undefined {
   return data !== null && 'text' in data ? indentedJson(data.text) : undefined
 }
 
-/** All of a key or a header value: its text, or its bytes in hexadecimal. */
+/** The untruncated key or header value, as text or hex. */
 export function whole(data: NonNullable<Data>, asHex: boolean): string {
   return 'text' in data && !asHex ? data.text : hexOf(bytesOf(data)).join(' ')
 }
@@ -36,13 +36,13 @@ export function whole(data: NonNullable<Data>, asHex: boolean): string {
 const PREVIEW_CHARACTERS = 300
 const PREVIEW_BYTES = 32
 
-/** In one line, for a list; it ends in `…` where there is more. */
+/** A one-line preview for lists. It ends in `…` if truncated. */
 export function preview(data: NonNullable<Data>): string {
   if ('text' in data) {
     const start = data.text.slice(0, PREVIEW_CHARACTERS).replace(/\s+/g, ' ')
     return data.text.length > PREVIEW_CHARACTERS ? `${start}…` : start
   }
-  // Two characters for each byte are more than base64 takes.
+  // Base64 needs fewer than two characters per byte, so this prefix is long enough.
   const bytes = bytesOf({ base64: data.base64.slice(0, 2 * PREVIEW_BYTES) })
   const start = hexOf(bytes.subarray(0, PREVIEW_BYTES)).join(' ')
   return bytes.length > PREVIEW_BYTES ? `${start} …` : start
@@ -55,7 +55,7 @@ export function bytesOf(data: NonNullable<Data>): Uint8Array {
 
 const hexOf = (bytes: Uint8Array): string[] => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0'))
 
-/** 16 bytes a line: where they are, their digits, and what of them is text. */
+/** A hex dump with 16 bytes per line: offset, hex digits and printable characters. */
 function hexadecimal(bytes: Uint8Array): string {
   const lines: string[] = []
   for (let at = 0; at < bytes.length; at += 16) {

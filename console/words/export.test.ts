@@ -1,4 +1,4 @@
-// Exported JSON lines give the same bytes back, and no cell of exported CSV is a formula.
+// Tests that exported JSON lines round-trip to the same bytes, and that no exported CSV cell is a formula.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

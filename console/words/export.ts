@@ -10,7 +10,7 @@ export function undecoded({ keyDecoded: _key, valueDecoded: _value, ...raw }: Re
   return raw
 }
 
-/** In the format of `chronik consume --json --decode`, which `chronik produce --json` reads. */
+/** Formats records like `chronik consume --json --decode`, so that `chronik produce --json` can read them. */
 export function jsonLines(topic: string, records: readonly RecordRow[]): string[] {
   return records.map((record) => {
     const { partition, offset, timestampMs: timestamp, exactTimestamp, headers } = record
@@ -59,10 +59,10 @@ function base64Of(data: NonNullable<Data>): string {
 }
 
 const COLUMNS = 'topic,partition,offset,timestamp,key,value,headers,key_encoding,value_encoding'
-/** Without it, Excel does not read the file as UTF-8. */
+/** Without a BOM, Excel does not read the file as UTF-8. */
 const BYTE_ORDER_MARK = '\ufeff'
 
-/** RFC 4180. The encoding columns say `text`, `base64`, `null`, `json` for what a schema decoded, or the name of a format. */
+/** Formats records as RFC 4180 CSV. The encoding columns hold `text`, `base64`, `null`, `json` (decoded by a schema) or a format name. */
 export function csvLines(topic: string, records: readonly RecordRow[]): string[] {
   const rows = records.map((record) => {
     const { partition, offset, headers } = record
@@ -97,12 +97,15 @@ function timeCell({ timestampMs, exactTimestamp }: RecordRow): string {
   return Number.isNaN(date.getTime()) ? textCell(exactTimestamp ?? String(timestampMs)) : date.toISOString()
 }
 
-/** What a spreadsheet would run as a formula; the full-width signs count in East Asian locales. */
+/** Matches text that a spreadsheet would run as a formula. The full-width signs trigger formulas in East Asian locales. */
 const FORMULA = /^[\t\r\n]|^\s*[=+\-@＝＋－＠]/
-/** What it would round to 15 digits or strip of leading zeros. */
+/** Matches numbers that a spreadsheet would round to 15 digits or strip of leading zeros. */
 const ALTERED_NUMBER = /^(\d{16,}|0\d+)$/
 
-/** A leading apostrophe keeps a cell text. A cell that starts with one gets another, so that removing the first is always right. */
+/**
+ * A leading apostrophe makes a spreadsheet treat the cell as text. A cell that already starts with one gets another, so the escaping
+ * is reversible.
+ */
 function textCell(text: string): string {
   const needsGuard = FORMULA.test(text) || ALTERED_NUMBER.test(text) || text.startsWith("'")
   return `"${needsGuard ? "'" : ''}${text.replaceAll('"', '""')}"`

@@ -1,10 +1,10 @@
-// Numbers are short, and never without their unit.
+// Tests that formatted numbers are short and always have a unit.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ago, bytes, bytesPerSecond, count, duration, many, milliseconds, perSecond } from './format.ts'
 
-test('three digits and a unit', () => {
+test('numbers have three significant digits and a unit', () => {
   const sizes = [0, 999, 1000, 1234, 999_499, 999_500, 12_345_678, 3.4e15, 5e18]
   assert.deepEqual(sizes.map(bytes), [
     '0 B',
@@ -23,14 +23,14 @@ test('three digits and a unit', () => {
   assert.equal(count(1_234_567), '1,234,567')
 })
 
-test('what is unknown is not zero', () => {
+test('an unknown value is not shown as zero', () => {
   for (const format of [bytes, bytesPerSecond, perSecond, count, milliseconds]) {
     assert.equal(format(null), '–')
     assert.equal(format(undefined), '–')
   }
 })
 
-test('times in their two largest units', () => {
+test('durations use their two largest units', () => {
   assert.equal(milliseconds(0.84), '0.84 ms')
   assert.equal(milliseconds(2300), '2.3 s')
   const seconds = [3.21, 59, 61, 3600, 3725, 90_000, 86_400 * 3 + 59]

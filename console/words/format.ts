@@ -1,9 +1,9 @@
-// Numbers as people read them: three significant digits, and always their unit.
+// Formats numbers for display, with three significant digits and a unit.
 
 const whole = new Intl.NumberFormat('en-GB', { maximumFractionDigits: 0 })
 const short = new Intl.NumberFormat('en-GB', { maximumSignificantDigits: 3 })
 
-/** What is shown where nothing is known. */
+/** The placeholder for an unknown value. */
 export const UNKNOWN = '–'
 
 export function count(value: number | null | undefined): string {
@@ -19,7 +19,7 @@ export function bytesPerSecond(value: number | null | undefined): string {
   return value === null || value === undefined ? UNKNOWN : `${bytes(value)}/s`
 }
 
-/** For large counts that change while one looks. */
+/** Formats a rate compactly, with a k, M or G suffix. */
 export function perSecond(value: number | null | undefined): string {
   const text = scaled(value, ['', 'k', 'M', 'G'])
   return text === UNKNOWN ? text : `${text.trim()}/s`
@@ -40,7 +40,7 @@ export function milliseconds(value: number | null | undefined): string {
   return value < 1000 ? `${short.format(value)} ms` : duration(value)
 }
 
-/** In its two largest units: `3 h 12 min`. */
+/** Formats a duration in its two largest units: `3 h 12 min`. */
 export function duration(ms: number): string {
   const seconds = ms / 1000
   if (seconds < 10) return `${short.format(seconds)} s`
@@ -70,13 +70,13 @@ export function ago(atMs: number, nowMs: number): string {
 
 const pad = (value: number, length = 2): string => String(value).padStart(length, '0')
 
-/** Of the reader's clock: `14:03:59`. */
+/** Formats the local time of day: `14:03:59`. */
 export function clock(atMs: number): string {
   const at = new Date(atMs)
   return `${pad(at.getHours())}:${pad(at.getMinutes())}:${pad(at.getSeconds())}`
 }
 
-/** Of the reader's clock, with the day: `2026-12-18 14:03:59.120`. */
+/** Formats the local date and time: `2026-12-18 14:03:59.120`. */
 export function moment(atMs: number): string {
   const at = new Date(atMs)
   return `${day(atMs)} ${clock(atMs)}.${pad(at.getMilliseconds(), 3)}`

@@ -5,7 +5,7 @@ export interface DiffLine {
   readonly text: string
 }
 
-/** Beyond this many cells of the table, the part that differs is shown as removed and added whole. */
+/** If the LCS table would have more cells than this, the whole differing part is shown as removed and added. */
 const CELLS_MAX = 4_000_000
 
 export function lineDiff(before: string, after: string): DiffLine[] {

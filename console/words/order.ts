@@ -5,7 +5,7 @@ export interface Order {
   readonly down: boolean
 }
 
-/** Numbers by size, text by name with its numbers by size; what is unknown comes last in either direction. */
+/** Sorts numbers numerically and text in natural order. Null values come last in either direction. */
 export function sorted<T>(rows: readonly T[], value: (row: T) => string | number | null, down: boolean): T[] {
   const sign = down ? -1 : 1
   const names = new Intl.Collator('en', { numeric: true })

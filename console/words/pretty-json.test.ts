@@ -18,7 +18,7 @@ test('the layout is that of JSON.stringify', () => {
   )
 })
 
-test('what cannot be indented is left to be shown as text', () => {
+test('input that cannot be indented is left to be shown as text', () => {
   for (const text of ['{"a":', '12', '\ufeff{}', `${'['.repeat(5000)}${']'.repeat(5000)}`]) {
     assert.equal(indentedJson(text), undefined)
   }

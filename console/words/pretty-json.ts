@@ -4,7 +4,7 @@
 /** The indented text grows with the square of the depth. */
 const DEPTH_MAX = 64
 
-/** Undefined: the text is not a JSON object or array, or it is nested too deeply to indent. */
+/** Returns undefined if the text is not a JSON object or array, or is nested too deeply to indent. */
 export function indentedJson(text: string): string | undefined {
   if (!/^\s*[[{]/.test(text) || !isJson(text)) return undefined
   let indented = ''
@@ -33,7 +33,7 @@ function isJson(text: string): boolean {
   }
 }
 
-/** Of valid JSON. */
+/** Splits `json`, which must be valid, into tokens. */
 function* tokensOf(json: string): Iterable<string> {
   const next = /["{}[\],:]|[^\s"{}[\],:]+/g
   for (let found = next.exec(json); found !== null; found = next.exec(json)) {

@@ -1,4 +1,4 @@
-// The sentence on the cluster is true, whatever is up.
+// Tests that the cluster health summary is correct for any set of live nodes.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -38,7 +38,7 @@ const said = (status: ClusterStatus): string => {
   return `${mood}: ${headline}. ${detail}`
 }
 
-test('what more failures would do', () => {
+test('the summary says what further failures would do', () => {
   const [up, down] = [true, false]
   assert.equal(
     said(cluster([up, up, up])),
@@ -58,12 +58,12 @@ test('what more failures would do', () => {
   assert.match(said(cluster([up])), /^good: The node is up\. .*no redundancy/)
 })
 
-test('partitions without a leader are not talked over', () => {
+test('the summary does not hide leaderless partitions', () => {
   assert.match(said(cluster([true, true, true], { offline: 2 })), /^bad.* 2 of 3 partitions are offline/)
   assert.match(said(cluster([true, true, true], {}, null)), /^warn.*controller election/)
 })
 
-test('troubles say why, and what follows', () => {
+test('each problem states its cause or consequence', () => {
   assert.deepEqual(troublesOf(cluster([true, true, true])), [])
   const [first = '', second = ''] = troublesOf(cluster([true, false, true], { underReplicated: 3, underMinInSync: 1 }))
   assert.match(first, /^1 partition rejects writes with acks=all/)
@@ -86,7 +86,7 @@ test('only metadata voters count towards the quorum', () => {
   )
 })
 
-test('with shards, it counts machines', () => {
+test('with shards, the summary counts machines', () => {
   const sharded = (up: readonly boolean[], spare: number): string => {
     const status = cluster(up, {}, 1, spare)
     const nodes = status.nodes.map((node, i) => ({

@@ -1,4 +1,4 @@
-// The state of a cluster in one sentence that needs no manual: do writes go on, and what would stop them.
+// Summarizes cluster health in plain words: whether writes are accepted, and what would stop them.
 
 import type { ClusterStatus, NodeStatus } from '../api/types.ts'
 import { count, many } from './format.ts'
@@ -11,7 +11,7 @@ export interface Verdict {
   readonly detail: string
 }
 
-/** The nodes of each machine. Without shards, each node is alone. */
+/** Groups the nodes by machine. Without shards, each node is its own group. */
 export function machinesOf(nodes: readonly NodeStatus[]): NodeStatus[][] {
   const names = nodes.map(({ machine, nodeId }) => machine ?? nodeId)
   return [...new Set(names)].map((name) => nodes.filter((_, i) => names[i] === name))
@@ -67,7 +67,7 @@ function headlineOf(
   return machines.length === 1 ? `The ${unit} is up` : `${up} of ${machines.length} ${unit}s are up`
 }
 
-/** While writes go on: what more failures would do. `spare`: how many more nodes may fail. */
+/** Describes the effect of further failures while writes are accepted. `spare` is how many more nodes may fail. */
 function outlook(
   total: number,
   up: number,
@@ -80,7 +80,7 @@ function outlook(
     }
   }
   if (spare === 0) {
-    // With enough nodes for another failure, it is a topic that has too few replicas for one.
+    // If the quorum can survive another failure, the limit is a topic with too few replicas.
     const what = spareVoters > 0 ? 'would stop writes to some topics' : 'would stop them'
     return { mood: 'warn', detail: `Writes are accepted. One more ${unit} failure ${what}.` }
   }
@@ -90,7 +90,7 @@ function outlook(
   return { mood: all ? 'good' : 'warn', detail: `Writes are accepted. ${more} can fail without stopping them.` }
 }
 
-/** What is not as it should be, most pressing first; each says why, or what follows. */
+/** The cluster's current problems, most urgent first. Each states its cause or consequence. */
 export function troublesOf({ nodes, partitions, joining }: ClusterStatus): string[] {
   const { underMinInSync, underReplicated } = partitions
   const down = nodes.filter((node) => !node.up)
@@ -118,7 +118,7 @@ export function troublesOf({ nodes, partitions, joining }: ClusterStatus): strin
   return troubles
 }
 
-/** `2 is`, or `2 and node 3 are`. */
+/** Lists node ids with a verb: `2 is`, or `2 and node 3 are`. */
 function listed(nodes: readonly NodeStatus[]): string {
   const ids = nodes.map(({ nodeId }) => nodeId).join(' and node ')
   return `${ids} ${nodes.length === 1 ? 'is' : 'are'}`

@@ -1,13 +1,13 @@
-// The kinds of client quotas, and whom a quota applies to, in words.
+// Display names for client quota types and quota entities.
 
 import type { QuotaRow } from '../api/types.ts'
 import { visibleName } from './visible.ts'
 
 export interface QuotaType {
-  /** As Kafka names it. */
+  /** Kafka's config name for the quota. */
   readonly name: string
   readonly label: string
-  /** After a number in a table. */
+  /** The short unit that follows a number in a table. */
   readonly unit: string
   /** The unit in full. */
   readonly help: string
@@ -41,7 +41,7 @@ export const ENTITY_NOUNS: Readonly<Record<EntityType, string>> = {
   ip: 'IP address',
 }
 
-/** `user alice, default client ID` */
+/** Describes a quota entity, for example `user alice, default client ID`. */
 export function entityText(entity: QuotaRow['entity']): string {
   return (['user', 'clientId', 'ip'] as const)
     .flatMap((type) => {
@@ -54,7 +54,7 @@ export function entityText(entity: QuotaRow['entity']): string {
 
 const exact = new Intl.NumberFormat('en-GB', { maximumSignificantDigits: 21 })
 
-/** Never rounded: a quota is a number that somebody chose. */
+/** Formats a quota without rounding, because an operator chose that exact number. */
 export function quotaText({ unit }: QuotaType, value: number | undefined): string {
   return value === undefined ? '' : `${exact.format(value)}${unit}`
 }

@@ -1,4 +1,4 @@
-// Says which messages the filters of a search could not test, and what to do about it.
+// Explains which messages a search's filters could not evaluate, and what to do about it.
 
 import type { Search } from '../live/records.ts'
 import type { ScanCounts } from '../live/scan-counts.ts'

@@ -1,10 +1,10 @@
-// Names that differ look different.
+// Tests that different names look different on screen.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { visibleName } from './visible.ts'
 
-test('what cannot be seen is marked, and everything else is left alone', () => {
+test('invisible characters are marked, and everything else is unchanged', () => {
   const names = ['', ' a b  c ', 'a\n\u001b', 'a\u202eb\u200b\u00a0', '../Grüße 日本%']
   assert.deepEqual(names.map(visibleName), [
     '(empty)',

@@ -1,12 +1,12 @@
-// Names as they can be told apart on a screen. Clients choose group ids, client ids and user names freely, so a name may be empty or
-// hold characters that a browser draws as nothing, or that reverse the text around them.
+// Makes invisible characters in names visible. Clients choose group ids, client ids and user names freely, so a name may be empty or
+// contain characters that a browser does not draw or that reverse the surrounding text.
 
 /** Control and format characters, whitespace other than a space, and spaces at either end or next to another one. */
 const INVISIBLE = /([\p{Cc}\p{Cf}\p{Default_Ignorable_Code_Point}]|[^\S ]|(?<=^| ) | (?= |$))/u
 
 export interface NamePiece {
   readonly text: string
-  /** It stands for something that cannot be seen, and is not itself part of the name. */
+  /** True if the text is a placeholder for something invisible, rather than part of the name. */
   readonly isMark: boolean
 }
 
@@ -18,7 +18,7 @@ export function namePieces(name: string): NamePiece[] {
     .filter(({ text }) => text !== '')
 }
 
-/** For titles and sentences, where marks cannot be styled. */
+/** The name with its marks as plain text, for titles and sentences where they cannot be styled. */
 export function visibleName(name: string): string {
   return namePieces(name)
     .map(({ text }) => text)

@@ -1,10 +1,10 @@
-// The console understands times as the command line does, and says how.
+// Tests that the console parses times as the CLI does, and shows its interpretation.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readTime, understood } from './when.ts'
 
-test('times are those of the one who types, and are shown as understood', () => {
+test("times are read in the user's time zone, and the interpretation is shown", () => {
   const midnight = readTime('2026-12-20')
   assert.deepEqual(midnight, { ok: true, timeMs: new Date(2026, 11, 20).getTime() })
   assert.equal(understood('20261220'), 'from 2026-12-20 00:00:00')

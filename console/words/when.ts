@@ -1,4 +1,4 @@
-// Times that a person types, by the clock of the browser.
+// Parses times that the user types, in the browser's time zone.
 
 import { parsePointInTime, type PointInTime } from '../../src/base/point-in-time.ts'
 import { moment } from './format.ts'
@@ -7,7 +7,7 @@ export function readTime(text: string): PointInTime {
   return parsePointInTime(text, { nowMs: Date.now(), offsetMs: (atMs) => -new Date(atMs).getTimezoneOffset() * 60_000 })
 }
 
-/** How `text` is understood, or why it is not. */
+/** Describes the time that `text` was parsed as, or why it could not be parsed. */
 export function understood(text: string): string {
   const found = readTime(text)
   return found.ok ? `from ${moment(found.timeMs).replace(/\.000$/, '')}` : found.message

@@ -1,4 +1,5 @@
-// How Kafka's clients log in, as the suite `logins` of `npm run compat` has each of them do, for docs/reference/compatibility.md.
+// The authentication methods of each Kafka client, as tested by the `logins` suite of `npm run compat` and listed in
+// docs/reference/compatibility.md.
 
 export const LOGIN_WAYS = ['certificate', 'PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const
 export type LoginWay = (typeof LOGIN_WAYS)[number]
@@ -6,7 +7,7 @@ export type LoginWay = (typeof LOGIN_WAYS)[number]
 export interface ClientLogins {
   readonly client: string
   readonly ways: readonly LoginWay[]
-  /** It does so by itself over a connection that stands (`connections.max.reauth.ms`). */
+  /** Whether the client re-authenticates on an open connection (`connections.max.reauth.ms`). */
   readonly again: boolean
 }
 

@@ -1,4 +1,4 @@
-// Keeps foreign and compiled programs between runs.
+// Caches third-party and compiled programs between runs.
 
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
@@ -23,7 +23,7 @@ export async function createOnce(target: string, create: (staging: string) => Pr
     await create(staging)
     renameSync(staging, target)
   } catch (error) {
-    if (!existsSync(target)) throw error // otherwise another process was quicker
+    if (!existsSync(target)) throw error // if it exists, another process won the race
   } finally {
     rmSync(staging, { recursive: true, force: true })
   }

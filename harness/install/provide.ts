@@ -1,5 +1,5 @@
-// Installs foreign programs: packages from Debian, PyPI and conda-forge, and jars through Maven. What is there already is left alone.
-// Most functions return why a program can't be installed, or undefined, so that a runner can leave out the suites that need it.
+// Installs missing third-party programs: packages from Debian, PyPI and conda-forge, and jars through Maven. Most functions return
+// the reason why a program can't be installed, or undefined on success, so that a runner can skip the suites that need it.
 
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
@@ -29,7 +29,7 @@ export type Need =
   | 'rclone'
   | 'networks'
 
-/** Returns undefined when the need is met, else why it can't be. */
+/** Installs a dependency if it is missing. Returns undefined on success, or the reason for the failure. */
 export async function provide(need: Need): Promise<string | undefined> {
   switch (need) {
     case 'kcat':
@@ -69,7 +69,7 @@ export async function provide(need: Need): Promise<string | undefined> {
   }
 }
 
-/** As `provide`, but throws. */
+/** Like `provide`, but throws on failure. */
 export async function install(need: Need): Promise<void> {
   required(await provide(need))
 }
@@ -78,11 +78,11 @@ export function required(whyMissing: string | undefined): void {
   if (whyMissing !== undefined) throw new Error(whyMissing)
 }
 
-/** The opposite of `required`. */
+/** Resolves with the error text if `installing` rejects, and with undefined otherwise. */
 export const whyFailed = (installing: Promise<unknown>): Promise<string | undefined> =>
   installing.then(() => undefined, String)
 
-/** Whether a program is there and ends well. */
+/** Whether the program exists and exits with 0. */
 export async function works(command: string, args: readonly string[]): Promise<boolean> {
   try {
     return (await run(command, args, { timeoutMs: 30_000 })).code === 0
@@ -91,7 +91,7 @@ export async function works(command: string, args: readonly string[]): Promise<b
   }
 }
 
-/** Where something is missing, these packages of Debian's bring it. Says why it can't be had. */
+/** Installs these Debian packages unless `there` returns true. Returns the reason for a failure, or undefined. */
 export async function orInstall(
   there: () => Promise<boolean>,
   packages: readonly string[],
@@ -117,7 +117,7 @@ export async function orInstall(
   return `no ${packages[0]}: apt-get could not install it${complaint && `: ${complaint}`}`
 }
 
-/** From PyPI, into an environment of its own. */
+/** Installs the newest Python clients from PyPI into a virtual environment. */
 async function provideNewestPython(): Promise<string | undefined> {
   const there = () => works(newestPython, ['-c', 'import confluent_kafka, kafka'])
   if (await there()) return undefined
@@ -132,7 +132,7 @@ async function provideNewestPython(): Promise<string | undefined> {
 
 const aptOptions = { timeoutMs: 240_000, env: { DEBIAN_FRONTEND: 'noninteractive' } }
 
-/** A Java development kit (17 is what is installed where there is none) and Maven. */
+/** Installs Maven and a JDK (version 17) if they are missing. */
 export async function provideJava(): Promise<string | undefined> {
   return orInstall(
     async () => (await works('javac', ['-version'])) && (await works('mvn', ['-v'])),
@@ -147,7 +147,7 @@ async function provideKafka(): Promise<string | undefined> {
   return whyFailed(mavenJars(KAFKA_POM, kafkaLibraries))
 }
 
-/** Downloads the jars that a POM names into `directory`, unless that exists. Throws if they can't be had. */
+/** Downloads a POM's dependencies into `directory`, unless that exists. Throws if the download fails. */
 export function mavenJars(pom: string, directory: string, options: readonly string[] = []): Promise<string> {
   return createOnce(directory, (staging) => {
     mkdirSync(staging, { recursive: true })

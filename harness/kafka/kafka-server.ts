@@ -1,4 +1,4 @@
-// Apache Kafka behind the interface of a server under test, and which APIs a server lists.
+// Runs Apache Kafka as a server under test, and queries the APIs that a server supports.
 
 import { existsSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -15,10 +15,10 @@ import {
 } from '../../src/chaos/processes/server.ts'
 import { kafkaClassPath } from '../install/provide.ts'
 
-/** The setting with which Kafka's nodes know one another. */
+/** The config that lists Kafka's controller quorum. */
 const VOTERS = 'controller.quorum.voters='
 
-/** What Kafka's own start script gives its JVM. */
+/** The JVM flags of Kafka's own start script. */
 export const kafkaJvm: readonly string[] = [
   '-Xmx1G',
   '-Xms1G',
@@ -31,13 +31,13 @@ export const kafkaJvm: readonly string[] = [
 ]
 
 export interface KafkaServerOptions extends ServerOptions {
-  /** Beside the plain one: NAME://host:port. */
+  /** Listeners in addition to the plaintext one, as NAME://host:port. */
   readonly moreListeners?: readonly string[]
 }
 
 /**
- * Apache Kafka as it comes (KRaft, its defaults): one node, or one of several where the settings name
- * `controller.quorum.voters`. Its controller listens on the port after `port`.
+ * An Apache Kafka node in KRaft mode with default configs. It runs alone unless the settings include `controller.quorum.voters`. Its
+ * controller listens on `port` + 1.
  */
 export class KafkaServer extends ProcessServer implements Server {
   readonly kind = 'kafka'

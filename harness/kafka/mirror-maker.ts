@@ -5,7 +5,7 @@ import path from 'node:path'
 import { jarsOf } from '../install/java-libraries.ts'
 import { Program } from '../program.ts'
 
-/** Its defaults, but for the intervals, and for the replicas of its own topics on single nodes. */
+/** Starts MirrorMaker with its defaults, except for the intervals and the replication factor of its internal topics. */
 export async function startMirrorMaker(
   directory: string,
   from: string,

@@ -1,4 +1,4 @@
-// All clients that `npm run failures` knows: those of `load-clients.ts` and more, with what each needs on the machine.
+// All clients of `npm run failures`: those of `load-clients.ts` and additional ones, each with its dependencies.
 
 import path from 'node:path'
 import { newestPython, type Need } from '../install/provide.ts'
@@ -11,7 +11,7 @@ import {
   type LoadClientName,
 } from '../../src/chaos/clients/load-clients.ts'
 
-/** Of `clients/`, which lies beside. */
+/** Returns the path of a program in the `clients/` subdirectory. */
 export function programHere(file: string): string {
   return path.join(import.meta.dirname, 'clients', file)
 }
@@ -25,7 +25,7 @@ interface NeedyClient extends ClientKind {
 export const clients: Readonly<Record<ClientName, NeedyClient>> = {
   chronik: { ...loadClients.chronik, needs: [] },
   kcat: { ...loadClients.kcat, needs: ['kcat'] },
-  // It counts tries, not time, and a record first waits for the send before it.
+  // kafkajs limits retries rather than time, and a record first waits for the previous send.
   kafkajs: {
     ...idempotentClient,
     failsWithinMs: (timeoutMs) => 3 * timeoutMs,

@@ -1,4 +1,4 @@
-// The watch over a group's committed offsets: it waits for them, and notices when one goes back.
+// Tests that `CommittedWatch` waits for a group's committed offsets and detects when one moves backwards.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -15,7 +15,7 @@ import { waitFor } from '../wait.ts'
 
 const PATIENCE_MS = 60_000
 
-test('offsets that a group has committed are waited for, and must not go back', async (context) => {
+test('the watch waits for committed offsets, and reports one that moves backwards', async (context) => {
   const node = await Chronik.start()
   context.after(() => node.stop())
   const { bootstrap } = node

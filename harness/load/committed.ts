@@ -1,4 +1,4 @@
-// Watches the offsets that a group has committed, as any client may ask for them: they never go back.
+// Polls a group's committed offsets like any client, and checks that they never move backwards.
 
 import type { ClientEnv } from '../../src/client/client-env.ts'
 import { Cluster } from '../../src/client/cluster.ts'
@@ -15,7 +15,7 @@ const ANSWER_MS = 30_000
 
 export interface WatchOptions extends TopicAt {
   readonly group: string
-  /** Whoever asks for the offsets is answered after so long at the latest. Default: half a minute. */
+  /** The longest that an offset request may take. Defaults to 30 seconds. */
   readonly answerMsMax?: number
   readonly problem: (text: string) => void
 }
@@ -24,7 +24,7 @@ export class CommittedWatch {
   readonly #options: WatchOptions
   readonly #cluster: Cluster
   readonly #coordinator: Coordinator
-  /** By partition. */
+  /** The latest committed offset of each partition. */
   readonly #latest: number[] = []
   readonly #watching: Promise<void>
   #closed = false
@@ -37,7 +37,7 @@ export class CommittedWatch {
     this.#watching = this.#watch()
   }
 
-  /** Resolves with the group's offsets once they are at the end of every partition, where nobody writes any more. */
+  /** Waits until the group has committed the end offset of every partition, and returns the offsets. Producers must have stopped. */
   async reached(timeoutMs: number): Promise<CommittedOffset[]> {
     const { topic, partitions, group, answerMsMax = ANSWER_MS } = this.#options
     const wanted = Array.from({ length: partitions }, (_, partition) => partition)
@@ -55,7 +55,7 @@ export class CommittedWatch {
 
   async close(): Promise<void> {
     this.#closed = true
-    // What is asked at the moment may be asked of a node that has ended.
+    // Close first, because a pending request may be waiting for a node that has exited.
     this.#cluster.close()
     await this.#watching
   }

@@ -1,4 +1,4 @@
-// Measured times as distributions, and tables of text.
+// Collects timing distributions and formats text tables.
 
 export class Figures {
   readonly #values = new Map<string, number[]>()
@@ -9,7 +9,7 @@ export class Figures {
     else values.push(ms)
   }
 
-  /** -Infinity where nothing was measured. */
+  /** Returns -Infinity if there are no samples. */
   greatest(name: string): number {
     return Math.max(...(this.#values.get(name) ?? []))
   }
@@ -18,7 +18,7 @@ export class Figures {
     for (const [name, values] of other.#values) for (const value of values) this.add(name, value)
   }
 
-  /** One line per figure: how many, the least, the median and the greatest, in milliseconds. */
+  /** Returns one line per metric: count, minimum, median and maximum, in milliseconds. */
   lines(): string[] {
     if (this.#values.size === 0) return []
     const rows = [...this.#values].map(([name, values]) => {
@@ -30,7 +30,7 @@ export class Figures {
   }
 }
 
-/** Columns aligned: the first to the left, numbers to the right. */
+/** Formats a text table with the first column left-aligned and the others right-aligned. */
 export function table(head: readonly string[], rows: readonly (readonly (string | number)[])[]): string[] {
   const all = [head, ...rows]
   const widths = head.map((_, i) => Math.max(...all.map((row) => String(row[i] ?? '').length)))

@@ -1,5 +1,5 @@
-// A consumer group at work while the cluster is broken: members that are processes of their own read and commit
-// (clients/member.ts tells the protocol). What they are given goes into the history, and somebody watches what the group has committed.
+// A consumer group that runs during fault injection. Each member is a process that consumes and commits (clients/member.ts describes
+// the protocol). Consumed records go into the history, and the committed offsets are monitored.
 
 import type { ClientEnv } from '../../src/client/client-env.ts'
 import type { Recorder } from '../../src/chaos/history/recorder.ts'
@@ -13,17 +13,17 @@ import { waitFor } from '../wait.ts'
 export interface GroupOptions extends WatchOptions {
   readonly client: ClientName
   readonly members: number
-  /** Gives the command that runs a member's elsewhere; default: as it is. */
+  /** Wraps a member's command to run it elsewhere. By default the command runs unchanged. */
   readonly place?: (command: readonly [string, ...string[]]) => readonly string[]
 }
 
-/** An error that a client told its user. */
+/** An error that a client reported to the application. */
 export interface ToldError {
   readonly atMs: number
   readonly text: string
 }
 
-/** The members of the other clients are of the project's own. */
+/** The member program of each client. Unlisted clients use Chronik's own member.ts. */
 const programs: Partial<Record<ClientName, string>> = {
   librdkafka: 'member.py',
   'librdkafka-newest': 'member.py',
@@ -36,16 +36,16 @@ const DISCONNECTS_KEPT = 10
 
 export class Group {
   readonly errors: ToldError[] = []
-  /** How often a member was given its partitions. */
+  /** The number of partition assignments that members have received. */
   shares = 0
   readonly #options: GroupOptions
   readonly #recorder: Recorder
   readonly #members = new Map<string, LineProgram>()
   readonly #watch: CommittedWatch
-  /** By member. */
+  /** The assigned partitions of each member. */
   readonly #has = new Map<string, readonly string[]>()
   readonly #givenMs: number[] = []
-  /** The latest ones of each member, to explain a stall. */
+  /** The most recent disconnects of each member, to help diagnose a stall. */
   readonly #disconnects = new Map<string, readonly string[]>()
 
   constructor(env: ClientEnv, recorder: Recorder, options: GroupOptions) {
@@ -66,13 +66,13 @@ export class Group {
     })
   }
 
-  /** The longest time between these moments in which no member was given anything. */
+  /** Returns the longest interval between `fromMs` and `toMs` in which no member received a record. */
   longestPauseMs(fromMs: number, toMs: number): number {
     const moments = [fromMs, ...this.#givenMs.filter((at) => at > fromMs && at < toMs), toMs]
     return Math.max(...moments.slice(1).map((at, i) => at - (moments[i] ?? at)))
   }
 
-  /** Waits until the group has committed all that there is, and has its members leave; the history then says that it read everything. */
+  /** Waits until the group has committed the end offsets, stops the members, and notes in the history that the group read everything. */
   async finish(): Promise<void> {
     const positions = await this.#watch.reached(READ_MS_MAX).catch((cause: unknown) => {
       const disconnects = [...this.#disconnects.values()].flat()
@@ -94,7 +94,7 @@ export class Group {
   #start(name: string): void {
     const { bootstrap, topic, group, client, place = (command) => command } = this.#options
     const program = programs[client]
-    // The same runtime as the client's load has.
+    // Use the same interpreter as this client's load program.
     const [runtime, ...flags] = clients[client].command().slice(0, -1) as [string, ...string[]]
     const command: readonly [string, ...string[]] =
       program === undefined ? [process.execPath, programHere('member.ts')] : [runtime, ...flags, programHere(program)]

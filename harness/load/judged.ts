@@ -1,4 +1,4 @@
-// The end of a run: the whole topic read by two clients and compared, and the history of all that clients did checked.
+// The final check of a run: reads the whole topic with two clients, compares the results, and checks the clients' history.
 
 import type { ClientEnv } from '../../src/client/client-env.ts'
 import type { TopicAt } from '../../src/chaos/clients/whole-log.ts'

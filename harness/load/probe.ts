@@ -1,5 +1,5 @@
-// A client that is started after a fault, to measure when the cluster serves again: it knows nothing, finds the leader of one
-// partition and sends one record until it is acknowledged.
+// Measures recovery time after a fault: a fresh client without metadata finds the leader of one partition and retries one record
+// until it is acknowledged.
 
 import { Cluster } from '../../src/client/cluster.ts'
 import type { ClientEnv } from '../../src/client/client-env.ts'
@@ -19,7 +19,7 @@ export interface ProbeOptions {
   readonly timeoutMs: number
 }
 
-/** It looks again soon, and does not wait long for a node that does not answer. */
+/** Backoffs and timeouts are short, so that the probe notices recovery quickly. */
 const BACKOFF_MS = 10
 const BACKOFF_MS_MAX = 50
 const ANSWER_MS_MAX = 400

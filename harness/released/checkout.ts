@@ -1,5 +1,5 @@
-// The builds that count as released, taken from the repository's own history, so that today's can be tried beside them. Each lies in
-// `.cache/released` and is made once.
+// Builds past releases from the repository's history, to test them together with the current build. Each is built once and kept in
+// `.cache/released`.
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { hash } from 'node:crypto'
@@ -20,7 +20,7 @@ export function whyMissing(): string | undefined {
   return `release ${missing.version} (${missing.commit.slice(0, 7)}) is not in this checkout's history: run git fetch --unshallow`
 }
 
-/** A checkout of the build, with its own dependencies, built as its own README says: `bin/chronik` in it runs it. */
+/** Returns a checkout of the release, built with its own dependencies and build script. Its `bin/chronik` runs it. */
 export function releasedBuild({ commit }: Release): string {
   return once(path.join(cache, commit), (fresh) => {
     extract(commit, fresh)
@@ -29,11 +29,11 @@ export function releasedBuild({ commit }: Release): string {
 }
 
 /**
- * The build's sources, to be imported beside today's. They share today's ports (`src/env`): whoever gives them a world need not care
- * whose node it is, and its errors are of the classes that both know.
+ * Returns the release's sources, for importing alongside the current ones. They share the current `src/env`, so one environment works
+ * for nodes of either version, and both see the same error classes.
  */
 export function releasedSources({ commit }: Release): string {
-  // They link to this checkout, and a cache may be shared with another one or moved.
+  // The key includes this checkout's path, because the sources symlink to it and the cache may be shared or moved.
   const checkout = hash('sha256', ROOT).slice(0, 8)
   const made = once(path.join(cache, `${commit}-sources-${checkout}`), (fresh) => {
     extract(commit, fresh, ['src', 'package.json'])
@@ -49,7 +49,7 @@ export function extract(commit: string, directory: string, paths: readonly strin
   execFileSync('tar', ['-x', '-C', directory], { input: archive })
 }
 
-/** Whole or not at all, however many processes ask at once. */
+/** Creates `directory` atomically unless it exists. Safe for concurrent processes. */
 function once(directory: string, make: (fresh: string) => void): string {
   if (existsSync(directory)) return directory
   const fresh = `${directory}.${process.pid}`

@@ -1,10 +1,10 @@
-// The released versions. Today's build must run in one cluster with each of them, and open everything that they stored.
+// The released versions. The current build must run in a mixed cluster with each of them, and read all data that they wrote.
 
 import { Level } from '../../src/base/format-level.ts'
 
 export interface Release {
   readonly version: string
-  /** In full, because abbreviations become ambiguous. */
+  /** The full hash, because abbreviations become ambiguous. */
   readonly commit: string
   /** The highest feature level that it supports. */
   readonly level: number

@@ -1,11 +1,11 @@
-// Reports of `chronik chaos` that lie in a directory which the node was told of: one directory each, with `report.json` and
-// `report.html`. They are named as the directory lists them, so no name leads anywhere else.
+// Reads `chronik chaos` reports from a configured directory. Each report is a subdirectory with `report.json` and `report.html`. Only
+// names in the directory listing are accepted, which prevents path traversal.
 
 import { tryParseJson } from '../base/try-parse.ts'
 import { type Disk, DiskError } from '../env/disk.ts'
 import { readFileIfThere } from '../storage/files.ts'
 
-/** As much of a report as a list shows. */
+/** The fields of a report that the list shows. */
 export interface ReportSummary {
   readonly id: string
   readonly scenario: string
@@ -25,10 +25,10 @@ const BYTES_MAX = 64 * 1024 * 1024
 const LISTED_MAX = 200
 
 export class ChaosReports {
-  /** Undefined: the node was told of none. */
+  /** Undefined if no directory is configured. */
   readonly directory: string | undefined
   readonly #disk: Disk
-  /** By name and size: a report is large, and stays as it is. */
+  /** Summaries cached by name and size, because reports are large and immutable. */
   #known = new Map<string, ReportSummary | undefined>()
 
   constructor(disk: Disk, directory: string | undefined) {
@@ -36,7 +36,7 @@ export class ChaosReports {
     this.directory = directory
   }
 
-  /** The newest first. What is no report, or not whole yet, is left out. Fails with DiskError. */
+  /** Lists reports, newest first, skipping invalid and incomplete ones. Rejects with DiskError. */
   async list(): Promise<readonly ReportSummary[]> {
     const known = new Map<string, ReportSummary | undefined>()
     for (const name of (await this.#names()).toReversed().slice(0, LISTED_MAX)) {
@@ -49,7 +49,7 @@ export class ChaosReports {
     return [...known.values()].filter((summary) => summary !== undefined).toSorted((a, b) => b.startedMs - a.startedMs)
   }
 
-  /** Undefined: there is no such report. Fails with DiskError. */
+  /** Returns undefined if the report does not exist. Rejects with DiskError. */
   async read(id: string, as: keyof typeof FILES): Promise<string | undefined> {
     if (!(await this.#names()).includes(id)) return undefined
     const path = `${this.directory}/${id}/${FILES[as]}`
@@ -76,7 +76,7 @@ export class ChaosReports {
   }
 }
 
-/** Undefined for what is no report. */
+/** Returns undefined if the value is not a valid report. */
 function summaryOf(id: string, value: unknown): ReportSummary | undefined {
   const { scenario, startedMs, durationMs, verdict, anomalies, totals } = fieldsOf(value)
   const { ok, outcome, headline } = fieldsOf(verdict)

@@ -1,87 +1,86 @@
-// What operators may ask of a cluster and tell it to do, as the node implements it. The HTTP API (`api/`) is one way to it;
-// nothing here knows about HTTP.
+// The node's cluster administration interface. It is independent of HTTP; the HTTP API (`api/`) is one of its callers.
 
 import type { ScalingAdmin } from './scaling/scaling-admin.ts'
 
-/** The cluster as the asked node sees it; every call answers from memory. */
+/** The cluster as this node sees it. Queries are served from memory. */
 export interface ClusterAdmin {
-  /** Reassignments, balancing and the removal of nodes. Unlike the rest, it asks other nodes. */
+  /** Reassignments, balancing and node removal. Unlike the other queries, these contact other nodes. */
   readonly scaling: ScalingAdmin
   view(): ClusterOverview
   topics(): Iterable<string>
   topic(name: string): TopicView | undefined
   /** 0 for a topic that does not exist. */
   partitionCount(topic: string): number
-  /** By index. Empty for a topic that does not exist. */
+  /** Sorted by partition index. Empty if the topic does not exist. */
   partitionsOf(topic: string): readonly PartitionView[]
-  /** Undefined: nothing of the partition is in the bucket. */
+  /** Returns undefined if the partition has no data in tiered storage. */
   tierOf(topic: string, partition: number): TierView | undefined
-  /** As `partitionsOf`, from an index on, each described only when it is taken: a topic may have tens of thousands. */
+  /** Like `partitionsOf`, but lazy and starting at index `from`, because a topic may have tens of thousands of partitions. */
   eachPartition(topic: string, from?: number): Iterable<PartitionView>
 
-  /** Hands one partition's leadership over. Resolves when the new leader has taken it, or it is known that none did. */
+  /** Transfers one partition's leadership. Resolves when the new leader has taken over or the transfer is known to have failed. */
   transferLeader(request: TransferRequest): Promise<AdminResult<TransferDone>>
 
   /**
-   * Every leadership leaves that node's machine, paced, and none returns until `undrain`: an intent in the cluster's metadata, which
-   * outlives restarts. Resolves once the intent is committed; `view().nodes` shows how many leaderships are left.
+   * Gradually moves all leaderships off the node's machine, until `undrain`. The drain is recorded in the cluster metadata, so it
+   * survives restarts. Resolves once that record is committed; `view().nodes` shows how many leaderships are left.
    */
   drain(nodeId: number): Promise<AdminResult<DrainAccepted>>
   undrain(nodeId: number): Promise<AdminResult<DrainAccepted>>
 
   /**
-   * The cluster begins to write the latest formats that all its nodes know; from then on none can go back to a version that does not.
-   * `dryRun`: only says whether it could.
+   * Raises the feature level to the highest that all nodes support. Afterwards no node can be downgraded to a version without that
+   * level. `dryRun` only checks whether this is possible.
    */
   upgrade(options: { readonly dryRun: boolean }): Promise<AdminResult<UpgradeDone>>
 
-  /** All metadata as of one moment, for a backup. `secrets`: with what people are not shown otherwise. */
+  /** A point-in-time copy of all metadata, for a backup. With `secrets`, it includes the stored credentials. */
   metadataCopy(options: { readonly secrets: boolean }): AdminResult<MetadataCopy>
 }
 
 export interface MetadataCopy {
   readonly clusterId: string
-  /** Of the metadata log: everything below it is in here. */
+  /** The copy reflects all metadata log entries below this offset. */
   readonly offset: number
-  /** Snapshots (`controller/metadata/metadata-snapshot.ts`), which are made when they are asked for. */
+  /** Encode the non-secret and secret snapshots on demand (`controller/metadata/metadata-snapshot.ts`). */
   readonly open: () => Uint8Array
   readonly secret: (() => Uint8Array) | undefined
-  /** Topic ids (`deleted-topics.ts`). */
+  /** The ids of deleted topics (`deleted-topics.ts`). */
   readonly deletedTopics: readonly string[]
 }
 
 export interface ClusterOverview {
   readonly clusterId: string
-  /** The node that answers. */
+  /** The responding node. */
   readonly nodeId: number
   readonly controller: {
-    /** Null: none is known. */
+    /** Null if no leader is known. */
     readonly leader: number | null
     readonly epoch: number
   }
   readonly nodes: readonly NodeView[]
-  /** Nodes that were admitted and are still catching up with the metadata. Only while there are any. */
+  /** Nodes that were admitted and are still catching up with the metadata. Absent if there are none. */
   readonly joining?: readonly number[]
-  /** Nodes of version 0.1 don't say it. */
+  /** Absent from the responses of version 0.1. */
   readonly level?: LevelView
-  /** Only while there are any. */
+  /** Absent if there are no suspect replicas. */
   readonly suspects?: SuspectsView
 }
 
-/** Of formats (`base/format-level.ts`). */
+/** Feature levels (`base/format-level.ts`). */
 export interface LevelView {
-  /** Nothing of a later one is written. */
+  /** The active feature level. No format of a higher level is written. */
   readonly inForce: number
-  /** The last one that the asked node knows. */
+  /** The highest feature level that this node supports. */
   readonly known: number
 }
 
-/** Replicas of the asked node that neither vote nor count until they are healed, since its disk was damaged. */
+/** Replicas on this node that may have lost data to disk damage. Until they recover, they neither vote nor count towards a majority. */
 export interface SuspectsView {
   readonly replicas: number
   /**
-   * Of these, such that stay so: groups of fewer than three voters, or without a majority that is whole, have nobody to vouch for what
-   * was forgotten.
+   * How many of them cannot recover automatically. In a Raft group with fewer than three voters, or without an intact majority, no
+   * replica can confirm what was lost.
    */
   readonly stuck: number
 }
@@ -91,20 +90,20 @@ export interface NodeView {
   readonly rack: string | null
   /** Equal for the shards of one machine. Absent if no node of the cluster is a shard. */
   readonly machine?: string
-  /** Heard of within the election timeout, by the asked node. */
+  /** Whether the responding node has heard from this node within the election timeout. */
   readonly up: boolean
-  /** Of the running process, as far as known. */
+  /** Identifies the running process. Null if unknown. */
   readonly bootId: string | null
-  /** Of Chronik; null: not known, or 0.1, which does not say it. */
+  /** The Chronik version. Null if unknown, or for 0.1, which does not report it. */
   readonly version?: string | null
   readonly draining: boolean
-  /** Its part in the metadata log. Absent from versions in which every node is a voter. */
+  /** The node's role in the metadata log. Absent from versions in which every node is a voter. */
   readonly role?: 'voter' | 'learner'
-  /** It is being removed. Absent: it is not. */
+  /** True while the node is being removed, and otherwise absent. */
   readonly leaving?: boolean
-  /** All that it and the asked node send each other; absent: it is that node, or they are not connected. */
+  /** Whether all traffic with the responding node uses TLS. Absent for the responding node itself, or if they are not connected. */
   readonly encrypted?: boolean
-  /** Why the asked node does not reach it, in words for people; absent: it does, or is that node. */
+  /** A human-readable reason why the responding node cannot reach this node. Absent if it is reachable or is the responding node. */
   readonly trouble?: string
   /** `host:port`, as advertised; by listener name. */
   readonly kafka: Readonly<Record<string, string>>
@@ -115,14 +114,14 @@ export interface NodeView {
 export interface TopicView {
   readonly id: string
   readonly internal: boolean
-  /** What was set for it, by name. */
+  /** The topic's config overrides, by name. */
   readonly configs: Readonly<Record<string, string>>
   readonly cleanupPolicy: readonly string[]
-  /** Its closed segments go into the bucket. */
+  /** Whether closed segments are uploaded to tiered storage. */
   readonly tiered: boolean
 }
 
-/** What the bucket has of one partition. */
+/** The part of a partition that is in tiered storage. */
 export interface TierView {
   readonly start: number
   /** Exclusive. */
@@ -133,7 +132,7 @@ export interface TierView {
 
 export interface PartitionView {
   readonly partition: number
-  /** Null: none is known. */
+  /** Null if no leader is known. */
   readonly leader: number | null
   readonly leaderEpoch: number
   /** The preferred leader first. During a reassignment: the target, then the replicas that are being removed. */
@@ -144,18 +143,18 @@ export interface PartitionView {
     readonly voters: readonly number[]
     readonly target: readonly number[]
   }
-  /** It has no leader for a moment, because its reassignment changes the voters. */
+  /** True while the partition is briefly leaderless because a reassignment is changing its voters. */
   readonly switching?: boolean
   readonly isr: readonly number[]
-  /** How many have to be in sync for `acks=all`: never more than there are. */
+  /** The ISR size that `acks=all` requires, capped at the number of voters. */
   readonly minInSync: number
-  /** Null where the asked node holds no replica. */
+  /** Null if the responding node holds no replica. */
   readonly highWatermark: number | null
-  /** The end of that replica's log, exclusive. */
+  /** The log end offset of the responding node's replica. */
   readonly logEnd: number | null
 }
 
-/** A new replica that is still catching up is no voter, so it makes no partition under-replicated. */
+/** Excludes new replicas that are still catching up, so that they do not make a partition under-replicated. */
 export const votingReplicas = (partition: Pick<PartitionView, 'replicas' | 'reassignment'>): readonly number[] =>
   partition.reassignment?.voters ?? partition.replicas
 
@@ -167,7 +166,7 @@ export const isUnderReplicated = (partition: PartitionView): boolean =>
 export interface TransferRequest {
   readonly topic: string
   readonly partition: number
-  /** Absent: the preferred replica, or the most caught up one where that leads already. */
+  /** Defaults to the preferred replica or, if that already leads, the most up-to-date other replica. */
   readonly to?: number
 }
 
@@ -177,12 +176,12 @@ export interface TransferDone {
 }
 
 export interface DrainAccepted {
-  /** Leaderships that the node has now, as far as the asked node knows. */
+  /** The number of partitions that the drained node still leads, as far as the responding node knows. */
   readonly leaderships: number
 }
 
 export interface UpgradeDone {
-  /** Of formats, before and now (or, with `dryRun`, as it could be). */
+  /** The feature level before and after the upgrade. With `dryRun`, `level` is the level that could be reached. */
   readonly before: number
   readonly level: number
 }
@@ -193,9 +192,9 @@ export type AdminResult<T> =
 
 export interface AdminError {
   readonly code: AdminErrorCode
-  /** For a person: what is wrong, and what to do where there is something. */
+  /** A human-readable description of the problem, with the remedy if there is one. */
   readonly message: string
-  /** With `NOT_LEADER`: the node to ask instead, where known. */
+  /** With `NOT_LEADER`, the node to retry on, if known. */
   readonly nodeId?: number
 }
 
@@ -204,22 +203,22 @@ export type AdminErrorCode =
   | 'UNKNOWN_NODE'
   /** The target holds no replica of the partition. */
   | 'NOT_A_REPLICA'
-  /** The target is down, not caught up, or its disk is unfit: to hand over would stop the partition. */
+  /** The target is down, lagging or has an unhealthy disk, so a transfer would make the partition unavailable. */
   | 'TARGET_UNFIT'
-  /** A node is down, or runs a version that does not know the next formats. */
+  /** A node is down, or runs a version that does not support the next feature level. */
   | 'UPGRADE_BLOCKED'
   /** A node is down or leaving, or a partition is offline. */
   | 'BALANCE_BLOCKED'
   /** A partition would end with fewer replicas, has no majority, or would not fit on a disk. */
   | 'REMOVAL_BLOCKED'
   | 'INVALID_REPLICA_ASSIGNMENT'
-  /** The active feature level does not have it. */
+  /** The active feature level does not support the operation. */
   | 'UNSUPPORTED_VERSION'
-  /** The asked node can't do it itself and does not pass it on. */
+  /** The responding node cannot perform the operation and does not forward it. */
   | 'NOT_LEADER'
-  /** Nobody leads: there is no majority. */
+  /** There is no leader, because no majority is available. */
   | 'NO_LEADER'
-  /** It is not known whether it happened; to ask again does no harm. */
+  /** The outcome is unknown. Retrying is safe. */
   | 'TIMED_OUT'
 
 /** Whether the node serves clients: it holds the metadata, and knows a controller with a majority. */
@@ -228,6 +227,6 @@ export type Readiness =
   | {
       readonly ready: false
       readonly reason: string
-      /** It goes on by itself once enough others are there. */
+      /** True if the node will become ready by itself once enough other nodes are up. */
       readonly waitsForNodes?: boolean
     }

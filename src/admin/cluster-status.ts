@@ -1,5 +1,4 @@
-// What the cluster's state comes to: how many partitions are in which trouble, who leads how many; and the list of
-// partitions, page by page.
+// Computes the cluster status, with partition health totals and leader counts per node, and the paginated partition list.
 
 import { majorityOf } from '../base/voter-set.ts'
 import type { Timers } from '../env/env.ts'
@@ -18,28 +17,28 @@ import { firstNames } from './names.ts'
 export interface ClusterStatus extends Omit<ClusterOverview, 'nodes'> {
   readonly nodes: readonly NodeStatus[]
   readonly partitions: PartitionTotals
-  /** So many nodes more may fail, whichever they are, and everything can still be written. */
+  /** How many more nodes, whichever they are, can fail while every partition stays writable. */
   readonly spareNodes: number
 }
 
 export interface NodeStatus extends NodeView {
-  /** Partitions that it leads, and of which it holds a replica. */
+  /** The number of partitions that the node leads, and the number of replicas that it holds. */
   readonly leaders: number
   readonly replicas: number
-  /** Of these replicas, the voters that are not in sync. */
+  /** How many of the node's voting replicas are out of sync. */
   readonly behind: number
 }
 
 export interface PartitionTotals {
   readonly topics: number
   readonly total: number
-  /** Some voter is not in sync. */
+  /** Partitions with a voter outside the ISR. */
   readonly underReplicated: number
-  /** Fewer are in sync than `acks=all` asks for. */
+  /** Partitions whose ISR is too small for `acks=all`. */
   readonly underMinInSync: number
-  /** Nobody leads: neither reads nor writes. */
+  /** Partitions without a leader, which serve neither reads nor writes. */
   readonly offline: number
-  /** Only while there are any. */
+  /** Absent if no partition is being reassigned. */
   readonly reassigning?: number
 }
 
@@ -49,16 +48,16 @@ export interface PartitionRow extends PartitionView {
 
 export interface PartitionPage {
   readonly partitions: readonly PartitionRow[]
-  /** What to ask for next, as `after`; null at the end. */
+  /** The `after` value for the next page, or null on the last page. */
   readonly next: string | null
 }
 
 export interface PageRequest {
   readonly topic: string | undefined
-  /** `topic/partition`, the last one seen; undefined: from the beginning. */
+  /** The last partition of the previous page, or undefined for the first page. */
   readonly after: { readonly topic: string; readonly partition: number } | undefined
   readonly limit: number
-  /** Of all topics, those that are listed. */
+  /** Selects the topics to list. */
   readonly shows: (topic: string) => boolean
 }
 
@@ -104,7 +103,7 @@ export async function statusOf(admin: ClusterAdmin, timers: Timers): Promise<Clu
   return { ...view, nodes, partitions, spareNodes: Math.max(0, spareNodes) }
 }
 
-/** How many replicas may go before writes are refused: for want of a majority, or by `min.insync.replicas`. */
+/** How many replicas can fail before writes are rejected, for lack of a majority or because of `min.insync.replicas`. */
 function spareReplicas(partition: PartitionView, up: ReadonlySet<number>): number {
   const { isr, minInSync } = partition
   return Math.min(spareVoters(votingReplicas(partition), up), isr.length - minInSync)
@@ -114,14 +113,14 @@ function spareVoters(voters: readonly number[], up: ReadonlySet<number>): number
   return voters.filter((nodeId) => up.has(nodeId)).length - majorityOf(voters.length)
 }
 
-/** In the order of topic names (by code unit), then of partitions. */
+/** Returns one page of partitions, sorted by topic name (by code unit) and then by index. */
 export async function pageOf(
   admin: ClusterAdmin,
   timers: Timers,
   { topic, after, limit, shows }: PageRequest,
 ): Promise<PartitionPage> {
   const turns = new Turns(timers)
-  // Every topic has a partition, so a page has no more topics than partitions, and the one that it goes on in.
+  // Every topic has a partition, so a page spans at most `limit` topics, plus the one it resumes in and the one it continues in.
   const names =
     topic === undefined
       ? await firstNames(turns, [...admin.topics()].filter(shows), { from: after?.topic, limit: limit + 2 })

@@ -1,4 +1,4 @@
-// The console's files are served with what a browser needs to know, and nothing else is.
+// Tests that the console's files are served with the right headers, and that no other files are served.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -18,7 +18,7 @@ function ask(path: string, some: Partial<HttpRequest> = {}): HttpResponse | unde
   return answerConsole({ ...request, ...some }, files)
 }
 
-test('the page is asked for anew, what it names is kept', () => {
+test('the page is revalidated on every load, and its assets are cached', () => {
   const page = ask('/')
   assert.deepEqual(page?.body, bytes('page'))
   assert.equal(page?.headers?.['cache-control'], 'no-cache')
@@ -27,13 +27,13 @@ test('the page is asked for anew, what it names is kept', () => {
   assert.match(script?.headers?.['cache-control'] ?? '', /immutable/)
 })
 
-test('nothing but its own origin, and nothing inline', () => {
+test('the content security policy allows only the same origin and nothing inline', () => {
   const policy = ask('/')?.headers?.['content-security-policy'] ?? ''
   assert.match(policy, /^default-src 'self';/)
   assert.doesNotMatch(policy, /unsafe|\*/)
 })
 
-test('compressed for those who can read it', () => {
+test('files are compressed for clients that accept gzip', () => {
   const headers = { 'accept-encoding': 'gzip, deflate, br' }
   const page = ask('/', { headers })
   assert.deepEqual(page?.body, bytes('zipped page'))
@@ -42,7 +42,7 @@ test('compressed for those who can read it', () => {
   assert.deepEqual(ask('/main-ABC.js', { headers })?.body, bytes('script'))
 })
 
-test('other paths are not its own', () => {
+test('other paths are not handled', () => {
   for (const path of ['/nothing', '/index.html.gz', '/../package.json', '/%69ndex.html']) {
     assert.equal(ask(path), undefined, path)
   }

@@ -1,9 +1,9 @@
-// The web console as files. They hold nothing of the cluster, so whoever reaches the port may have them; what the console
-// asks for afterwards is guarded as for every caller.
+// Serves the web console's static files. They contain no cluster data, so they need no authentication. The console's API requests are
+// checked like those of any other caller.
 
 import type { HttpRequest, HttpResponse } from '../env/http.ts'
 
-/** By name; of `x.js` there may be `x.js.gz`, the same compressed. */
+/** File contents by name. `x.js.gz`, if present, is the compressed form of `x.js`. */
 export type ConsoleFiles = ReadonlyMap<string, Uint8Array>
 
 const PAGE = 'index.html'
@@ -17,8 +17,8 @@ const CONTENT_TYPES: Readonly<Record<string, string>> = {
 }
 
 /**
- * Scripts, styles and connections of the same origin, nothing inline, and no other page may frame it. `nodes`: `host:port` of those that
- * the page may look for where this one does not answer any more.
+ * Security headers that allow only same-origin scripts, styles and connections, and forbid inline code and framing. `nodes` lists the
+ * `host:port` of other nodes that the page may contact if this node stops responding.
  */
 function securityOf(scheme: string, nodes: readonly string[]): Readonly<Record<string, string>> {
   const connect = ["'self'", ...nodes.map((address) => `${scheme}://${address}`)].join(' ')
@@ -31,7 +31,7 @@ function securityOf(scheme: string, nodes: readonly string[]): Readonly<Record<s
   }
 }
 
-/** Undefined where the path is none of the console's. */
+/** Returns undefined if the path is not a console file. */
 export function answerConsole(
   { method, path, headers, encrypted }: HttpRequest,
   files: ConsoleFiles,
@@ -53,7 +53,7 @@ export function answerConsole(
       ...securityOf(encrypted === true ? 'https' : 'http', name === PAGE ? nodes : []),
       vary: 'accept-encoding',
       ...(zipped === undefined ? {} : { 'content-encoding': 'gzip' }),
-      // The other names change with their content.
+      // The other file names contain a content hash.
       'cache-control': name === PAGE ? 'no-cache' : 'public, max-age=31536000, immutable',
     },
   }

@@ -1,5 +1,5 @@
-// How the API says that something went wrong: `{"error": {"code", "message"}}` under a fitting status. The codes are the API's own,
-// those of the cluster's administration, and Kafka's names for what the Kafka protocol refused.
+// HTTP API errors: `{"error": {"code", "message"}}` with a matching status. A code is API-specific, an admin error code or a Kafka
+// error name.
 
 import type { HttpResponse } from '../env/http.ts'
 import type { ErrorName } from '../protocol/error-codes.ts'
@@ -22,7 +22,7 @@ type OwnCode =
   | 'TOO_MANY_CONNECTIONS'
   | 'TOO_MANY_LOGINS'
 
-/** Those that are not listed: 503 where a later try may succeed, else 400. */
+/** Unlisted codes map to 503 if they are retriable, and otherwise to 400. */
 const STATUSES: Readonly<Partial<Record<ApiErrorCode, number>>> = {
   BAD_REQUEST: 400,
   UNAUTHORIZED: 401,
@@ -71,14 +71,14 @@ export function statusOfError(code: ApiErrorCode, mayPass = false): number {
   return STATUSES[code] ?? (mayPass ? 503 : 400)
 }
 
-/** What a handler throws when it can't do what was asked; the message is for a person. */
+/** The error that a handler throws to reject a request. The message is human-readable. */
 export class ApiError extends Error {
   override readonly name = 'ApiError'
   readonly code: ApiErrorCode
   readonly status: number
-  /** Further fields of the error. */
+  /** Additional fields for the response's error object. */
   readonly more: Readonly<Record<string, unknown>>
-  /** Of the response. */
+  /** Additional response headers. */
   readonly headers: Readonly<Record<string, string>>
   constructor(
     code: ApiErrorCode,

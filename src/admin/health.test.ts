@@ -1,4 +1,4 @@
-// Health answers, alone and over real HTTP.
+// Tests the health endpoints, directly and over real HTTP.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -11,7 +11,7 @@ import { answerHealth } from './health.ts'
 import { httpApi } from './http-api.ts'
 import { callersWith } from './testing/callers-with.ts'
 
-test('livez is about the process, readyz about serving', () => {
+test('livez reports that the process runs, and readyz that the node can serve', () => {
   const answer = (path: string, reason?: string, method = 'GET') =>
     answerHealth({ method, path, query: '' }, () => (reason === undefined ? { ready: true } : { ready: false, reason }))
   const ask = (path: string, reason?: string, method?: string) => answer(path, reason, method)?.status
@@ -40,7 +40,7 @@ test('readyz?in-sync waits for the replicas too', () => {
   )
 })
 
-test('over HTTP: answers, frees its port, and says when a port is taken', async () => {
+test('the HTTP listener responds, releases its port, and reports a port that is in use', async () => {
   const http = new NodeHttp()
   let state: Readiness = { ready: false, reason: 'starting' }
   const api = httpApi({
@@ -70,7 +70,7 @@ test('over HTTP: answers, frees its port, and says when a port is taken', async 
   await assert.rejects(get('/livez'))
 })
 
-test('where others keep all connections, health alone is answered', async () => {
+test('at the connection limit, only health checks are served', async () => {
   const api = httpApi({
     authorizer: ALLOWS_ALL,
     readiness: () => ({ ready: true }),

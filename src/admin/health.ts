@@ -1,16 +1,16 @@
-// What HTTP says about the node: `/livez` (the process runs and its event loop turns), `/readyz` (it can serve clients) and
-// `/readyz?in-sync` (the same, but not before all its replicas have been in sync once since it started). Probes come from other
-// machines and under any name, so these tell no more than that.
+// Health endpoints: `/livez` (the process runs and its event loop is responsive), `/readyz` (the node can serve clients) and
+// `/readyz?in-sync` (all its replicas have also been in sync once since startup). Probes come from any machine and under any host
+// name, so the responses reveal nothing else.
 
 import type { HttpRequest, TextResponse } from '../env/http.ts'
 import type { Readiness } from './cluster-admin.ts'
 
 export interface ReadyWhen {
-  /** Not before all replicas of the node have been in sync once. */
+  /** If true, the node is not ready until all its replicas have been in sync once. */
   readonly inSync: boolean
 }
 
-/** Undefined where the path is neither. */
+/** Returns undefined if the path is not a health endpoint. */
 export function answerHealth(
   { method, path, query }: Pick<HttpRequest, 'method' | 'path' | 'query'>,
   readiness: (when: ReadyWhen) => Readiness,

@@ -1,4 +1,4 @@
-// The API is loaded with the first request. After an upgrade beneath the running node its files are gone.
+// The API is loaded lazily on the first request. Its files may be gone by then, if the installation was upgraded in place.
 
 import assert from 'node:assert/strict'
 import { registerHooks } from 'node:module'
@@ -8,7 +8,7 @@ import { ALLOWS_ALL } from '../security/authorizer.ts'
 import { httpApi } from './http-api.ts'
 import { callersWith } from './testing/callers-with.ts'
 
-test('an API that can not be loaded fails the request, not the process', async (t) => {
+test('a failure to load the API fails the request, not the process', async (t) => {
   const hooks = registerHooks({
     resolve: (name, context, next) => {
       if (name.endsWith('/router.ts')) throw new Error('no such module')

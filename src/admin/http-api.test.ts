@@ -1,4 +1,4 @@
-// The cluster over HTTP: what is answered, what is refused and why, and that pages of other sites get nowhere.
+// Tests the cluster endpoints of the HTTP API: responses, errors and cross-site protection.
 
 import assert from 'node:assert/strict'
 import { request } from 'node:http'
@@ -87,7 +87,7 @@ function refused({ status, body }: Answer, wanted: number, code: string, message
 }
 
 describe('status', () => {
-  test('totals, and who leads how many', async () => {
+  test('reports totals and the leader count of each node', async () => {
     fresh()
       .addTopic('a', {}, { leader: 2, isr: [2, 3] }, { leader: null, isr: [], highWatermark: null })
       .addTopic('b', { leader: 2, replicas: [2], isr: [2], minInSync: 1 })
@@ -109,7 +109,7 @@ describe('status', () => {
     assert.deepEqual((nodes as unknown[])[0], { ...cluster.nodes[0], leaders: 1, replicas: 3, behind: 2 })
   })
 
-  test('how many nodes may fail is what the weakest partition says', async () => {
+  test('the weakest partition determines how many nodes may fail', async () => {
     const spare = async (): Promise<unknown> => ((await get('')).body as Record<string, unknown>)['spareNodes']
     const replicated = fresh()
     replicated.addTopic('a', {}, {})
@@ -118,7 +118,7 @@ describe('status', () => {
     assert.equal(await spare(), 0)
   })
 
-  test('every partition once, in order, whatever the size of the pages', async () => {
+  test('lists every partition once and in order, for any page size', async () => {
     fresh().addTopic('zebra', {}, {}).addTopic('B', {}, {}, {}).addTopic('apple', {})
     const all = ['B/0', 'B/1', 'B/2', 'apple/0', 'zebra/0', 'zebra/1']
     for (const limit of [1, 2, 4, 5, 6, 7]) {
@@ -158,7 +158,7 @@ describe('status', () => {
 })
 
 describe('changes', () => {
-  test('a leadership is handed over', async () => {
+  test('transfers a leadership', async () => {
     fresh().addTopic('a', {}, {})
     const { status, body } = await post('/transfer-leader', { topic: 'a', partition: 1, to: 3 })
     assert.deepEqual([status, body], [200, { leader: 3, leaderEpoch: 2 }])
@@ -166,7 +166,7 @@ describe('changes', () => {
     assert.deepEqual(cluster.asked, ['transfer a-1 to 3', 'transfer a-0 to 2'])
   })
 
-  test('a node is drained, and takes part again', async () => {
+  test('drains and undrains a node', async () => {
     fresh().addTopic('a', {}, {})
     assert.deepEqual((await post('/drain', { node: 1 })).body, { leaderships: 2 })
     assert.equal(cluster.nodes[0]?.draining, true)
@@ -195,7 +195,7 @@ describe('changes', () => {
     }
   })
 
-  test('what is asked wrongly is refused, and nothing is done', async () => {
+  test('an invalid request is rejected and changes nothing', async () => {
     fresh()
     const bad = async (path: string, body: unknown, message: RegExp) =>
       refused(await post(path, body), 400, 'BAD_REQUEST', message)
@@ -221,7 +221,7 @@ describe('changes', () => {
     assert.deepEqual(cluster.asked, [])
   })
 
-  test('a defect is answered and logged, and does not end the node', async () => {
+  test('an internal error is returned and logged, and does not stop the node', async () => {
     fresh()
     refused(await post('/drain', { node: 9 }), 500, 'INTERNAL', /see the node's log/)
     assert.match(logged.join(''), /failed unexpectedly.*\/drain.*a node that is not there/)
@@ -244,7 +244,7 @@ describe('callers', () => {
       to,
     )?.status
 
-  test('on this machine, under a name that is ours', () => {
+  test("local callers are accepted under the node's own host names", () => {
     for (const host of ['localhost', '127.0.0.1:6092', '[::1]:6092', 'NODE1.example:80']) {
       assert.equal(from({ headers: { host } }), undefined, host)
     }
@@ -257,7 +257,7 @@ describe('callers', () => {
     assert.equal(from({ headers: { host: undefined } }), 400)
   })
 
-  test('on other machines, only where the operator says so', () => {
+  test('remote callers are accepted only if configured', () => {
     for (const remoteHost of ['192.168.1.7', 'fe80::1', '', '128.0.0.1']) {
       assert.equal(from({ remoteHost }), 403, remoteHost)
       assert.equal(from({ remoteHost }, { ...guard, access: 'all' }), undefined)
@@ -265,7 +265,7 @@ describe('callers', () => {
     assert.equal(from({ remoteHost: '::1' }), undefined)
   })
 
-  test('pages of other sites get nowhere', () => {
+  test('cross-site requests are rejected', () => {
     const origin = 'http://localhost:6092'
     assert.equal(from({ headers: { origin } }), undefined)
     assert.equal(from({ headers: { origin: 'http://localhost:8080' } }), 403)
@@ -286,15 +286,15 @@ describe('callers', () => {
     assert.equal(from({ method: 'DELETE' }), undefined)
   })
 
-  test('a page that came encrypted is another site than the same one in plain text', () => {
+  test('the HTTPS and HTTP origins of the same host are different sites', () => {
     const [plain, secure] = ['http://localhost:6092', 'https://localhost:6092']
     assert.equal(from({ encrypted: true, headers: { origin: plain } }), 403)
     assert.equal(from({ encrypted: true, headers: { origin: secure } }), undefined)
-    // A proxy decrypts.
+    // A proxy terminates TLS.
     assert.equal(from({ headers: { origin: secure } }), undefined)
   })
 
-  test('over the wire, a refusal says why, and health is for everybody', async () => {
+  test('over real HTTP, a rejection gives its reason, and health checks are open to all', async () => {
     fresh()
     const elsewhere = { host: 'evil.example' }
     const refusal = await post('/drain', { node: 1 }, elsewhere)

@@ -1,4 +1,4 @@
-// Everything that HTTP answers, from the first moment of a node on: before it has joined its cluster there is health alone.
+// The entry point for all HTTP requests. It listens from startup, and serves health checks before the node has joined its cluster.
 
 import { stackOfError } from '../base/error-text.ts'
 import { type AnswerHttp, HTTP_CONNECTIONS_MAX, type HttpRequest, type HttpResponse } from '../env/http.ts'
@@ -26,34 +26,34 @@ import { encryptedConsole, type Guard, refuse } from './request-guard.ts'
 
 export interface HttpApi {
   readonly readiness: (when?: ReadyWhen) => Readiness
-  /** Undefined while the node does not know its cluster. */
+  /** Returns undefined until the node has loaded the cluster metadata. */
   readonly here: () => Promise<Here> | undefined
-  /** Undefined while the node does not serve. */
+  /** Returns undefined while the node is not serving. */
   readonly registry?: () => Pick<RegistryService, 'answer'> | undefined
-  /** Answers METRICS_PATH. */
+  /** Handles requests for METRICS_PATH. */
   readonly metrics: (request: HttpRequest, shows?: SeriesFilter) => HttpResponse
-  /** Of the web console, read with the first request for one. Absent: there is no console. */
+  /** The web console's files, loaded on first request. Absent if there is no console. */
   readonly files?: () => Promise<ConsoleFiles>
-  /** `host:port` of the HTTP of all nodes, as far as this one knows. */
+  /** The HTTP `host:port` of every node that this node knows. */
   readonly nodes?: () => readonly string[]
   readonly guard: Guard
   readonly callers: Callers
-  /** Plain HTTP is answered with no more than health, and the way to HTTPS. */
+  /** If true, plain HTTP serves only health checks and directs callers to HTTPS. */
   readonly httpsOnly?: boolean
-  /** Metrics are for who may describe the cluster, not for whoever reaches the port. */
+  /** If true, reading metrics requires Describe on the cluster. */
   readonly guardsMetrics?: boolean
-  /** Asked for what the guard lets through. */
+  /** Authorizes the requests that pass the guard. */
   readonly authorizer: Authorizer
-  /** Undefined while the node does not know its cluster. */
+  /** Returns undefined until the node has loaded the cluster metadata. */
   readonly quotas?: () => NodeQuotas | undefined
-  /** Resolves in the next turn of the event loop; absent: at once. */
+  /** Resolves in the next turn of the event loop. If absent, loading does not yield. */
   readonly nextTurn?: () => Promise<void>
   readonly log: Logger
 }
 
 export function httpApi(api: HttpApi): AnswerHttp {
   let router: Promise<Router> | undefined
-  // Schemas and handlers take memory that a node which nobody asks can do without.
+  // Load schemas and handlers lazily, to save memory on nodes whose API is never called.
   const load = () => (router ??= loadRouter(api))
   return async (request) => {
     if (isRegistryPath(request.path)) {
@@ -70,7 +70,10 @@ export function httpApi(api: HttpApi): AnswerHttp {
 
 export const isRegistryPath = (path: string): boolean => path === REGISTRY_PATH || path.startsWith(`${REGISTRY_PATH}/`)
 
-/** For the registry's own port. It is a port for clients, which come from anywhere, and under names such as that of a load balancer. */
+/**
+ * The handler for the schema registry's dedicated port. It accepts clients from any address and under any host name, such as a load
+ * balancer's.
+ */
 export function registryPortApi(api: HttpApi): AnswerHttp {
   const guard: Guard = { ...api.guard, access: 'all', anyName: true }
   return (request) => answerRegistry(request, api, guard)
@@ -114,7 +117,7 @@ async function answer(request: HttpRequest, api: HttpApi, router: () => Promise<
     const why = readiness.ready ? '' : `: ${readiness.reason}`
     return errorAnswer(503, 'NOT_READY', `the node does not know its cluster yet${why}`)
   }
-  // Together: what fails while the other is awaited would end the process, as nobody's failure.
+  // Await both together. If one rejected while the other was awaited, the unhandled rejection would end the process.
   const [route, where] = await Promise.all([router(), here])
   const visit = new CallerVisit(api.callers, request, caller)
   return route(request, where, {
@@ -146,7 +149,7 @@ function waysIn({ ways }: Callers): string {
   return known.length === 0 ? 'present a client certificate' : known.join(', or ')
 }
 
-/** Browsers ask for a password by themselves where the answer says Basic. The console does so in its own words. */
+/** A Basic challenge makes browsers show their own password prompt, so it is omitted for the console, which has a login form. */
 function unauthorized({ headers }: HttpRequest, { callers }: HttpApi, message: string): ApiError {
   const asksItself = headers[CONSOLE_HEADER] !== undefined || !callers.ways.includes('password')
   const challenge = asksItself ? 'Bearer' : 'Basic realm="Chronik", charset="UTF-8", Bearer'
@@ -172,14 +175,14 @@ async function answerMetrics(request: HttpRequest, api: HttpApi): Promise<HttpRe
   return meter.charged(api.metrics(request, shows))
 }
 
-/** Browsers are sent on; programs must be told, or they would go on to send their secrets first in plain text. */
+/** Redirects browsers to HTTPS. Programs get an error instead, or they would keep sending credentials in plain text first. */
 function askedForPlain(request: HttpRequest): HttpResponse {
   const location = request.path === '/' ? encryptedConsole(request) : undefined
   if (location === undefined) throw httpsRequired()
   return { status: 307, contentType: 'text/plain', body: '', headers: { location } }
 }
 
-/** What the router needs, in steps: all at once, it would keep a node that has work to do for some 40 ms. */
+/** The router's dependencies, loaded in steps. Loading them all at once would block the event loop for about 40 ms. */
 const STEPS: readonly (() => Promise<unknown>)[] = [
   () => import('./api/fields.ts'),
   () => import('./api/operations/topics.ts'),

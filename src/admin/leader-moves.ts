@@ -1,5 +1,5 @@
-// How operators move leaderships in a cluster: one partition's by transfer, a whole node's by an intent that is kept in the
-// cluster's metadata and that each node follows (`broker/leader-balance.ts`).
+// Operator-initiated leadership changes: transferring one partition, or draining a node. A drain is recorded in the cluster metadata,
+// and each node acts on it (`broker/leader-balance.ts`).
 
 import type { AdminError, AdminResult, TransferDone } from './cluster-admin.ts'
 import { asNodeId, type LogId, type NodeId } from '../base/brand.ts'
@@ -12,7 +12,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Leader, LogHost } from '../replicated-log/replicated-log.ts'
 import { MOVES_ALONE, type LeaderMoves } from './node-cluster-admin.ts'
 
-/** How long it may take until this node, too, has heard of the new leader. */
+/** How long to wait for this node to learn of the new leader. */
 const HEARD_MS_MAX = 1_000
 const HEARD_RETRY_MS = 10
 
@@ -70,7 +70,7 @@ export class ClusterLeaderMoves implements LeaderMoves {
     const { controller } = this.#parts
     const { errorCode, errorMessage } = await controller.setDraining(asNodeId(nodeId), draining)
     if (errorCode === ErrorCode.NONE) return { ok: true, value: undefined }
-    // Certainly not done; TIMED_OUT would leave that open.
+    // The change definitely did not happen, whereas TIMED_OUT would mean an unknown outcome.
     if (errorCode === ErrorCode.NOT_CONTROLLER) {
       return failed(
         'NO_LEADER',
@@ -83,7 +83,7 @@ export class ClusterLeaderMoves implements LeaderMoves {
     return failed(unknown ? 'UNKNOWN_NODE' : 'TIMED_OUT', errorMessage ?? `error ${errorCode}`)
   }
 
-  /** The preferred replica, or where it leads already the first other one that can take over. */
+  /** Returns the preferred replica or, if that already leads, the first other eligible replica. */
   #choose(id: LogId, replicas: readonly NodeId[], leader: Leader): NodeId | undefined {
     const { host, controller } = this.#parts
     const [preferred] = replicas
@@ -93,7 +93,7 @@ export class ClusterLeaderMoves implements LeaderMoves {
       .find((node) => node !== leader.nodeId && host.isLeaderEligible(node) && !controller.image.draining.has(node))
   }
 
-  /** The new leadership, once this node knows it; a guess where it takes too long. */
+  /** Waits until this node learns of the new leader. Returns `guess` on timeout. */
   async #heard(id: LogId, guess: Leader): Promise<Leader> {
     const { env, host } = this.#parts
     const loop = new RetryLoop(env, { delay: HEARD_RETRY_MS, timeoutMs: HEARD_MS_MAX })

@@ -1,4 +1,4 @@
-// The linked topics as this node's metadata has them, for the HTTP API and the metrics.
+// The status of linked topics, from this node's metadata, for the HTTP API and the metrics.
 
 import { currentProblems, PROBLEM_KINDS, SEVERITIES, type SourceProblem } from '../base/link-report.ts'
 import { type LinkStatus, linkStatusOf } from '../base/link-status.ts'
@@ -15,7 +15,7 @@ export class LinkedTopics {
     this.#clock = clock
   }
 
-  /** Promoted topics too. */
+  /** Includes promoted topics. */
   *names(): Iterable<string> {
     const { links, topicsById } = this.#metadata.image
     for (const topicId of links.keys()) {

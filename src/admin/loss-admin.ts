@@ -1,16 +1,16 @@
-// What an operator may have to accept as lost (docs/operations/production.md, "Most replicas are lost"), as the node implements it.
+// The interface through which an operator inspects and accepts data loss (docs/operations/production.md, "Most replicas are lost").
 
-/** Undefined where the asked node can't tell: another one may. */
+/** The methods return undefined if this node lacks the information. Another node may have it. */
 export interface LossAdmin {
   losses(): Promise<Losses | undefined>
-  /** Resolves when what is accepted is durable; leaders are elected by and by. */
+  /** Resolves when the acceptance is durable. Leaders are elected afterwards. */
   acceptLoss(request: LossRequest): Promise<AcceptedLosses | undefined>
 }
 
 export interface Losses {
-  /** Nodes whose new disks wait, since too few nodes are whole to vouch for what the lost ones held. */
+  /** Nodes whose replacement disks cannot join yet, because too few intact nodes remain to confirm what the lost disks held. */
   readonly newDisks: readonly number[]
-  /** Those without a leader. While the metadata log has none, it alone is known. */
+  /** The leaderless partitions. While the metadata log has no leader, it is the only one listed. */
   readonly partitions: readonly LeaderlessPartition[]
 }
 
@@ -22,12 +22,12 @@ export interface PartitionName {
 export interface LeaderlessPartition extends PartitionName {
   readonly replicas: readonly {
     readonly node: number
-    /** It lost what it held; null: it does not answer. */
+    /** Whether the replica lost its data. Null if it does not respond. */
     readonly lost: boolean | null
-    /** Of what it holds, exclusive. */
+    /** The replica's log end offset. */
     readonly logEnd: number | null
   }[]
-  /** Null: loss can be accepted. Else why not, and what to do instead. */
+  /** Why the loss cannot be accepted, and what to do instead. Null if it can be accepted. */
   readonly why: string | null
 }
 
@@ -38,7 +38,7 @@ export interface LossRequest {
 
 export interface AcceptedLosses {
   readonly newDisks: readonly number[]
-  /** A leader will have an epoch above this one. */
+  /** Each partition's next leader epoch will be higher than `epoch`. */
   readonly partitions: readonly (PartitionName & { readonly epoch: number })[]
   readonly refused: readonly (PartitionName & { readonly why: string })[]
 }

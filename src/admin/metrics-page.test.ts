@@ -1,4 +1,4 @@
-// The page over real HTTP, and that a long one is written in many turns of the event loop.
+// Tests the metrics page over real HTTP, and that rendering a long page yields to the event loop.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -13,7 +13,7 @@ import { callersWith } from './testing/callers-with.ts'
 
 const PARTITIONS = 10_000
 
-test('answers before the node is ready, whoever asks, and lets others have their turns', async () => {
+test('responds to any caller before the node is ready, and yields to the event loop', async () => {
   const metrics = new Metrics()
   const labels = ['topic', 'partition']
   metrics.readEach('gauge', { name: 'test_end', help: 'Ends', labels }, function* () {
@@ -38,7 +38,7 @@ test('answers before the node is ready, whoever asks, and lets others have their
     metrics: metricsPage(metrics, { timers: counting, log }),
     log,
   })
-  // Prometheus asks from elsewhere, under whatever name.
+  // Prometheus scrapes from another machine, under any host name.
   const listener = await new NodeHttp().listen({ host: '127.0.0.1', port: 0 }, (request) =>
     api({ ...request, remoteHost: '10.0.0.9', headers: { host: 'metrics.example' } }),
   )

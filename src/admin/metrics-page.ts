@@ -1,5 +1,5 @@
-// GET /metrics, for Prometheus. Scrapers come from other machines, so only `http.metrics=rights` guards it. It is
-// written a little in each turn of the event loop: a node with thousands of partitions must not make its clients wait.
+// GET /metrics, for Prometheus. Scrapers come from other machines, so only `http.metrics=rights` restricts access. The page is
+// rendered in small chunks across event loop turns, so that a node with thousands of partitions does not delay its clients.
 
 import { stackOfError } from '../base/error-text.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
@@ -10,9 +10,9 @@ import { mergePages, type ShardMetrics, shardPage } from './metrics/shard-metric
 
 export const METRICS_PATH = '/metrics'
 
-/** Some 100 lines: a fraction of a millisecond, also where nobody has asked before and the code is cold. */
+/** About 100 lines, which take a fraction of a millisecond even when the code is cold. */
 const TURN_CHARACTERS = 8 * 1024
-/** What is written at once: each write costs a call of the system. */
+/** The size of one write. Each write costs a system call. */
 const WRITE_CHARACTERS = 64 * 1024
 
 export function metricsPage(

@@ -1,8 +1,8 @@
-// Names in the order of their code units, page by page: of tens of thousands, only those of the page are sorted.
+// Paginates names in code unit order, without sorting the full list, which may have tens of thousands of entries.
 
 import type { Turns } from '../env/turns.ts'
 
-/** The first `limit` of those that match, at or after `from`, or after `after`. */
+/** Returns the first `limit` matching names that are >= `from` and > `after`. */
 export async function firstNames(
   turns: Turns,
   names: Iterable<string>,
@@ -10,7 +10,7 @@ export async function firstNames(
     readonly from?: string | undefined
     readonly after?: string | undefined
     readonly limit: number
-    /** Asked once for each name, whatever the page. */
+    /** Called once for every name, including names outside the page. */
     readonly matches?: (name: string) => boolean
   },
 ): Promise<string[]> {

@@ -1,5 +1,5 @@
-// What operators see of the cluster and tell it to do, from the node's own parts: its metadata, its view of leaders, its
-// replicas. What it knows of other nodes and how leaderships move comes from whoever knows (`PeerFacts`, `LeaderMoves`).
+// Implements ClusterAdmin from the node's metadata, its view of leaders and its replicas. Peer status and leadership changes are
+// injected (`PeerFacts`, `LeaderMoves`).
 
 import type {
   SuspectsView,
@@ -41,16 +41,16 @@ import { DeletedTopics } from './deleted-topics.ts'
 import type { ScalingAdmin } from './scaling/scaling-admin.ts'
 import { upgradeCluster } from './upgrade.ts'
 
-/** What this node knows of a node beside its registration. */
+/** What this node knows about a peer, in addition to the peer's registration. */
 export type PeerFacts = Pick<
   NodeView,
   'up' | 'bootId' | 'version' | 'draining' | 'encrypted' | 'trouble' | 'raft' | 'http'
 >
 
-/** How leaderships move; called only for topics, partitions and nodes that the metadata has. */
+/** Performs leadership changes. Called only for topics, partitions and nodes that exist in the metadata. */
 export interface LeaderMoves {
   transfer(topic: TopicImage, partition: PartitionImage, to: number | undefined): Promise<AdminResult<TransferDone>>
-  /** Resolves once the intent is committed. */
+  /** Resolves once the change is committed to the metadata log. */
   setDraining(nodeId: number, draining: boolean): Promise<AdminResult<void>>
 }
 
@@ -65,7 +65,7 @@ export interface ClusterAdminParts {
   readonly moves: LeaderMoves
   readonly suspects: () => SuspectsView | undefined
   readonly buildOf: BuildOf
-  /** Of both sets while they change. */
+  /** During a membership change, includes the voters of both configurations. */
   readonly metadataVoters: () => readonly NodeId[]
   readonly scaling: ScalingAdmin
 }
@@ -264,7 +264,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
   }
 }
 
-/** How leaderships move where there is nobody to move them to. */
+/** The LeaderMoves for a single node or replica, which rejects every transfer and drain. */
 export const MOVES_ALONE: LeaderMoves = {
   transfer: (topic, partition) =>
     failed(

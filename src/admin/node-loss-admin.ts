@@ -1,5 +1,5 @@
-// What operators are shown of partitions that lost most of their replicas, and what becomes of it when they accept that
-// (decision 0023). The metadata log comes first: without it nobody knows which partitions there are.
+// Lists partitions that lost a majority of their replicas, and lets an operator accept the loss (decision 0023). The metadata log
+// must be recovered first, because it defines which partitions exist.
 
 import type {
   AcceptedLosses,
@@ -28,12 +28,12 @@ import type { Judgement, KnownVoters } from '../replication/loss/loss-verdicts.t
 export interface LossAdminOptions {
   readonly log: Logger
   readonly node: Pick<MultiRaft, 'leaderOf'>
-  /** Undefined until the metadata log has a leader, for a start. */
+  /** Returns undefined until the metadata log first has a leader. */
   readonly metadata: () => Pick<MetadataView, 'image' | 'catchUp'> | undefined
   /** The initial voters of the metadata log. */
   readonly voters: readonly Voter[]
   readonly losses: LossAcceptance
-  /** A loss may have taken a marker or a coordinator's state, and left a transaction open that nobody will end. */
+  /** Checks for orphaned transactions, because the lost data may have included a transaction marker or coordinator state. */
   readonly checkOrphans: () => void
 }
 
@@ -44,7 +44,7 @@ interface Leaderless extends PartitionName {
 const NAMED_MAX = 20
 const METADATA_FIRST = `${METADATA_TOPIC}-0 has no leader and must be recovered first`
 
-/** `losses`: absent on a node by itself. */
+/** `losses` is absent on a standalone node. */
 export function lossAdmin({
   losses,
   ...options
@@ -52,7 +52,7 @@ export function lossAdmin({
   return losses === undefined ? NO_LOSSES : new NodeLossAdmin({ ...options, losses })
 }
 
-/** Of a node by itself: no replica of it ever waits for another. */
+/** For a standalone node, whose replicas never wait for other replicas. */
 const NO_LOSSES: LossAdmin = {
   losses: () => Promise.resolve({ newDisks: [], partitions: [] }),
   acceptLoss: ({ partitions }) =>
@@ -123,7 +123,7 @@ class NodeLossAdmin implements LossAdmin {
     return { newDisks: taken, partitions: done, refused }
   }
 
-  /** Undefined: this node does not know which partitions there are. */
+  /** Returns undefined if this node does not have the current list of partitions. */
   async #leaderless(): Promise<ReadonlyMap<LogId, Leaderless> | undefined> {
     const { node, metadata } = this.#options
     if (node.leaderOf(METADATA_LOG_ID) === undefined) {

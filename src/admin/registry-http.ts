@@ -9,7 +9,7 @@ import { ApiError } from './errors.ts'
 import { type Guard, refuse } from './request-guard.ts'
 
 export interface RegistryHttp {
-  /** Undefined while the node does not serve. */
+  /** Undefined while the node is not serving. */
   readonly registry: Pick<RegistryService, 'answer'> | undefined
   readonly guard: Guard
   readonly quotas: NodeQuotas | undefined
@@ -17,7 +17,7 @@ export interface RegistryHttp {
   readonly authenticate: () => Promise<Requester>
 }
 
-/** A page of another site can send none of these without a preflight request, which nobody answers. */
+/** A cross-site page cannot send these types without a CORS preflight, which is never granted. */
 const MEDIA_TYPES = /^application\/(vnd\.schemaregistry(\.v1)?\+json|json|octet-stream)(\s*;|$)/i
 
 /** `request.path` is relative to the registry's base URL. Throws ApiError. */

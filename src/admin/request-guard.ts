@@ -1,6 +1,5 @@
-// From where the API may be used: by callers on this machine unless the operator says otherwise. A web page that such a caller happens to
-// look at must not reach it through the browser: neither by a form or script of another site (content type, Origin), nor under a name that
-// its owner points at us (Host). So a browser may show by itself who its user is.
+// Restricts the API to local callers unless configured otherwise, and protects against CSRF (Content-Type, Origin) and DNS rebinding
+// (Host). These checks make it safe for a browser to send credentials automatically.
 
 import { isLoopback } from '../base/hosts.ts'
 import type { HttpRequest } from '../env/http.ts'
@@ -8,13 +7,13 @@ import type { HttpRequest } from '../env/http.ts'
 export interface Guard {
   /** `loopback`: callers on this machine only. */
   readonly access: 'loopback' | 'all'
-  /** Names of this node beside localhost and bare IP addresses, in lower case. */
+  /** This node's host names, in lower case. localhost and IP addresses are always accepted. */
   readonly names: ReadonlySet<string>
-  /** Whether the node's certificate is valid for a name, which makes it one of its names too. */
+  /** Whether the node's certificate is valid for a host name. Such a name is accepted too. */
   readonly isCertified?: (name: string) => boolean
-  /** Any host name is accepted from callers that send no Origin header, as browsers do with every request that changes something. */
+  /** Accepts any host name if the request has no Origin header. Browsers send Origin with every state-changing request. */
   readonly anyName?: boolean
-  /** The content types of a POST; absent: JSON. */
+  /** The accepted content types of a POST. Defaults to JSON. */
   readonly mediaTypes?: RegExp
 }
 
@@ -24,7 +23,7 @@ export interface Refusal {
   readonly message: string
 }
 
-/** Why the request is refused; undefined when it is not. */
+/** Returns the reason to reject the request, or undefined if it is allowed. */
 export function refuse(request: HttpRequest, guard: Guard): Refusal | undefined {
   const { headers, method, remoteHost, encrypted = false } = request
   if (guard.access === 'loopback' && !isLoopback(remoteHost)) {
@@ -43,12 +42,12 @@ export function refuse(request: HttpRequest, guard: Guard): Refusal | undefined 
       `${name} is not a name of this node; use its IP address, or a host name from its listeners, advertised listeners or TLS certificate`,
     )
   }
-  // A proxy may have decrypted what comes here in plain text, but not the other way round.
+  // A plain HTTP request may have an HTTPS origin if a proxy terminates TLS, but the reverse is not valid.
   const isOwn = origin === `https://${host}` || (!encrypted && origin === `http://${host}`)
   if (origin !== undefined && !isOwn) return forbidden(OTHER_SITE)
   const site = headers['sec-fetch-site']
   if (site !== undefined && site !== 'same-origin' && site !== 'none') return forbidden(OTHER_SITE)
-  // Browsers ask before they send the other methods for a page of another site, and nobody answers them.
+  // Other cross-site methods need a CORS preflight, which is never granted.
   if (method !== 'POST' && method !== 'PATCH') return undefined
   const type = headers['content-type'] ?? ''
   if ((guard.mediaTypes ?? /^application\/json(\s*;|$)/i).test(type)) return undefined
@@ -61,7 +60,7 @@ function forbidden(message: string): Refusal {
   return { status: 403, code: 'FORBIDDEN', message }
 }
 
-/** Where the console is found encrypted; undefined where the request names no host. */
+/** Returns the console's HTTPS URL, or undefined if the request has no valid Host header. */
 export function encryptedConsole({ headers }: HttpRequest): string | undefined {
   const { host = '' } = headers
   return hostName(host) === undefined ? undefined : `https://${host}/`
@@ -73,7 +72,7 @@ function hostName(host: string): string | undefined {
   return (match?.[1] ?? match?.[2])?.toLowerCase()
 }
 
-/** An IP address can't be pointed elsewhere by whoever owns a name. */
+/** IP addresses are safe from DNS rebinding. */
 function isAddress(name: string): boolean {
   return name.includes(':') || /^\d{1,3}(\.\d{1,3}){3}$/.test(name)
 }

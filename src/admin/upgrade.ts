@@ -1,4 +1,4 @@
-// An operator has the cluster write the latest formats that all its nodes know, without waiting until it does so by itself.
+// Raises the feature level to the highest that all nodes support, without waiting for the automatic upgrade.
 
 import type { AdminErrorCode, AdminResult, UpgradeDone } from './cluster-admin.ts'
 import { LEVEL_FEATURE } from '../base/format-level.ts'

@@ -1,4 +1,4 @@
-// What a backup counts, for whoever watches it.
+// The counters that a running backup exports as metrics.
 
 import type { Counter, Metrics } from '../base/metrics/registry.ts'
 

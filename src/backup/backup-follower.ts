@@ -10,8 +10,8 @@ import { type ReaderHost, UnreadablePartition } from './node-reader.ts'
 import type { Positions } from './positions.ts'
 
 /**
- * A node with thousands of partitions looks at all of them for each request, so it is asked about once a second, and more often only
- * where there is much to read.
+ * A broker with thousands of partitions scans all of them on every fetch, so the backup fetches about once a second, and more often
+ * only when there is a lot to read.
  */
 const LIMITS = {
   fetchWaitMs: 1_000,
@@ -20,7 +20,7 @@ const LIMITS = {
   partitionBytesMax: 2 * 1024 * 1024,
 }
 
-/** A partition that was not fetched for so long is reported. */
+/** A partition that has not been fetched for this long is reported as a problem. */
 const STALE_MS = 60_000
 
 interface FollowedTopic {
@@ -41,9 +41,9 @@ export class BackupFollower {
   readonly #follower: ClusterFollower<FollowedPartition>
   readonly #log: Logger
   readonly #clock: Clock
-  /** Monotonic: since when each partition is followed. */
+  /** When each partition was added, on the monotonic clock. */
   readonly #addedMs = new WeakMap<FollowedPartition, number>()
-  /** Monotonic: when the cluster last denied access to each topic. */
+  /** When the cluster last denied access to each topic, on the monotonic clock. */
   readonly #deniedMs = new Map<string, number>()
 
   constructor(options: BackupFollowerOptions) {
@@ -72,8 +72,8 @@ export class BackupFollower {
   }
 
   /**
-   * Replaces the set of topics. New partitions begin where `positions` says, or else at their log start; at `sinceMs` (monotonic) they
-   * did not exist or were not followed.
+   * Replaces the set of topics. A new partition starts at its entry in `positions`, or else at its log start offset. At `sinceMs`
+   * (monotonic) the new partitions did not exist or were not followed.
    */
   follow(topics: Iterable<FollowedTopic>, positions: Positions, sinceMs: number): void {
     const unwanted = new Map(this.#follower.partitions)
@@ -92,14 +92,14 @@ export class BackupFollower {
     }
   }
 
-  /** Everything that was acknowledged before this time (monotonic) was taken; infinite without partitions. */
+  /** Every record acknowledged before this monotonic time has been fetched. Infinity if there are no partitions. */
   get upToMs(): number {
     let upToMs = Infinity
     for (const partition of this.#follower.partitions.values()) upToMs = Math.min(upToMs, partition.upToMs)
     return upToMs
   }
 
-  /** As `upToMs`, without the partitions that have a lasting problem. */
+  /** Like `upToMs`, but ignores partitions that have a persistent problem. */
   get readableUpToMs(): number {
     let upToMs = Infinity
     for (const partition of this.#follower.partitions.values()) {
@@ -108,7 +108,7 @@ export class BackupFollower {
     return upToMs
   }
 
-  /** One for each partition that is not being read. */
+  /** One problem for each partition that is not being read. */
   get problems(): readonly BackupProblem[] {
     const nowMs = this.#clock.monotonicMs()
     return [...this.#follower.partitions.values()].flatMap((partition): BackupProblem[] => {

@@ -1,4 +1,5 @@
-// A backup: one base that is kept up to date, and now and then a new one, which takes over once it is complete.
+// Runs a backup: keeps one base (a self-contained copy) up to date, and periodically starts a new base, which takes over once it is
+// complete.
 
 import { messageOfError } from '../base/error-text.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
@@ -12,11 +13,11 @@ import { Pruner } from './pruner.ts'
 import { Condition } from '../env/condition.ts'
 
 export interface BackupOptions extends Omit<BaseOptions, 'counts'> {
-  /** Even where there is one. */
+  /** Starts a new base even if one exists. */
   readonly isNewBase: boolean
-  /** A new base begins when one is as old. */
+  /** A new base is started when the current one reaches this age. */
   readonly renewMs: number
-  /** So many complete bases stay when a new one is; undefined: all. */
+  /** How many complete bases to keep once a new one completes. Undefined keeps all. */
   readonly keep: number | undefined
   readonly metrics: Metrics
 }
@@ -29,7 +30,7 @@ interface Running {
 }
 
 const LOOK_MS = 60_000
-/** Of a single run: a scheduled job reports trouble only by its exit code. */
+/** Applies to one-shot runs, which must end because a scheduled job reports trouble only by its exit code. */
 const FETCH_TIMEOUT_MS = 15 * 60_000
 
 export class BackupRun {
@@ -37,7 +38,7 @@ export class BackupRun {
   readonly #baseOptions: BaseOptions
   readonly #changed = new Condition()
   readonly #retrier: StoreRetrier
-  /** One, or two while a new one is not complete. */
+  /** The current base, followed by its successor while that one is incomplete. */
   #bases: BaseRun[] = []
   #isEnding = false
   #heldBases = 0
@@ -73,45 +74,45 @@ export class BackupRun {
     metrics.read('gauge', held, () => this.#heldBases)
   }
 
-  /** By the wall clock: everything that was acknowledged before is in the store; -1 until the first copy is complete. */
+  /** Every record acknowledged before this wall-clock time is in the store. -1 until the first copy is complete. */
   get upToMs(): number {
     return Math.max(-1, ...this.#bases.map(({ upToMs }) => upToMs))
   }
 
-  /** What the copy that a restore would use is not getting at the moment. */
+  /** The current problems of the copy that a restore would use. */
   get problems(): readonly BackupProblem[] {
     return this.#bases[0]?.problems ?? []
   }
 
-  /** Until everything is in the store that was acknowledged before, or `end` is called. Throws BackupIncomplete. */
+  /** Runs until every record acknowledged before the call is in the store, or `end` is called. Throws BackupIncomplete. */
   async once(): Promise<void> {
     const { env, store, name } = this.#options
     const startedMs = env.clock.nowMs()
-    // Where the store can't be used from the start, a person must know.
+    // Not retried: a store that is unusable at startup must be reported to the operator.
     const bases = await listBases(store, name)
     const latest = await this.#retrier.persist(() => this.#toContinue(bases.at(-1)))
     const { base } = await this.#open(latest, { fetchTimeoutMs: FETCH_TIMEOUT_MS })
     this.#bases = [base]
-    // Opening it has already started its readers.
+    // Opening the base has already started its readers, so they must be stopped.
     if (this.#isEnding) return base.end()
     await base.run(startedMs)
-    // Also without a new base: the run that made it may have been interrupted before it had deleted the old ones.
+    // Prune even without a new base: the run that created it may have been interrupted before it deleted the old ones.
     if (!this.#isEnding) await this.#deleteOld()
   }
 
-  /** The base that a single run adds to; undefined: a new one is due. */
+  /** Returns the base that a one-shot run appends to, or undefined if a new one is due. */
   async #toContinue(newest: string | undefined): Promise<string | undefined> {
     if (newest === undefined) return undefined
     const { env, store, isNewBase, renewMs } = this.#options
     const nowMs = env.clock.nowMs()
     const isDue = isNewBase || nowMs - (beganMsOf(newest) ?? nowMs) >= renewMs
-    // Otherwise a job whose time limit is shorter than a full copy takes would never complete one.
+    // Always resume an incomplete base, or a job whose time limit is shorter than a full copy would never finish one.
     return !isDue || (await conditionOf(store, newest)) === 'begun' ? newest : undefined
   }
 
-  /** Until `end` is called. */
+  /** Runs until `end` is called. */
   async continuously(): Promise<void> {
-    // Where the store can't be used from the start, a person must know.
+    // Not retried: a store that is unusable at startup must be reported to the operator.
     const bases = await listBases(this.#options.store, this.#options.name)
     const known = await this.#retrier.persist(() => this.#known(bases))
     let begun = known.next
@@ -126,7 +127,7 @@ export class BackupRun {
       if (next === undefined) continue
       begun = undefined
       await Promise.race([next.base.complete(), next.over, current.over])
-      // Where one of them failed, so does the backup.
+      // If either base failed, the whole backup fails.
       if (this.#isEnding || next.isOver || current.isOver) {
         this.end()
         await Promise.all([next.over, current.over])
@@ -141,7 +142,7 @@ export class BackupRun {
     }
   }
 
-  /** What was read is still written, and then it is over. */
+  /** Stops the backup once the data already fetched has been written. */
   end(): void {
     this.#isEnding = true
     this.#retrier.hurry(0)
@@ -149,13 +150,13 @@ export class BackupRun {
     for (const base of this.#bases) base.end()
   }
 
-  /** The base to go on with, and one that was to take over and is not complete yet. */
+  /** Returns the base to continue, and its incomplete successor if there is one. */
   async #known(bases: readonly string[]): Promise<{ readonly current?: string; readonly next?: string }> {
     const { store, isNewBase } = this.#options
     const [newest, ...older] = bases.toReversed()
     if (newest === undefined) return {}
     const condition = await conditionOf(store, newest)
-    // A new one is the way out of a damaged one.
+    // Starting a new base is how an operator recovers from a damaged one.
     if (condition === 'damaged' && isNewBase) return {}
     if (condition !== 'begun') return { current: newest }
     for (const current of older) {
@@ -164,7 +165,7 @@ export class BackupRun {
     return { current: newest }
   }
 
-  /** A new one where there is no folder. */
+  /** Opens the base in `folder`, or creates a new base if `folder` is undefined. */
   async #open(
     folder: string | undefined,
     defaults: Pick<BaseOptions, 'fetchTimeoutMs'> = {},
@@ -178,7 +179,10 @@ export class BackupRun {
     }
   }
 
-  /** Restores and pruning order bases by name, so it sorts last even where an earlier base was named by a clock in the future. */
+  /**
+   * Restores and pruning order bases by name, so the new name must sort last even if an earlier base was named by a clock that ran
+   * ahead.
+   */
   async #newFolder(nowMs: number): Promise<string> {
     const { store, name, env } = this.#options
     const earlierMs = (await listBases(store, name)).map((folder) => beganMsOf(folder) ?? 0)
@@ -198,7 +202,7 @@ export class BackupRun {
     return running
   }
 
-  /** The present one goes on without a new one for a while. */
+  /** Logs that a new base could not be started and waits before the retry. The current base keeps running. */
   async #later(running: Running, error: unknown): Promise<undefined> {
     const { env } = this.#options
     const reason = messageOfError(error)
@@ -206,7 +210,7 @@ export class BackupRun {
     await this.#changed.until(() => this.#isEnding || running.isOver, LOOK_MS, env)
   }
 
-  /** False: it is over. */
+  /** Waits until a new base is due. Returns false if the backup ends first. */
   async #untilDue(running: Running): Promise<boolean> {
     const { renewMs, env } = this.#options
     for (;;) {
@@ -216,7 +220,7 @@ export class BackupRun {
     }
   }
 
-  /** An old base may have read further than the new one, which would then not replace it. */
+  /** Waits for the new base to catch up first, because it cannot replace an old base that has read further. */
   async #deleteOldOnceCaughtUp(running: Running): Promise<void> {
     await running.base.complete(this.#options.env.clock.nowMs())
     if (!running.isOver) await this.#deleteOld()

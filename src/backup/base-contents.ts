@@ -1,5 +1,5 @@
-// What one base contains, and whether a newer base replaces it: it must be a later state of the same history, so that whatever it lacks
-// was deleted by retention, compaction or an operator, and not lost.
+// The contents of one base, and the check whether a newer base replaces it. The newer base must be a later state of the same history,
+// so that anything it lacks was deleted by retention, compaction or an operator, and not lost.
 
 import type { TopicImage } from '../controller/metadata/metadata-image.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
@@ -45,8 +45,8 @@ export class BaseContents {
   }
 
   /**
-   * Why `newer` does not replace this base; undefined: it does. `deletedTopics`: the ids of topics that the cluster reported as deleted.
-   * Throws ObjectStoreError.
+   * Returns why `newer` does not replace this base, or undefined if it does. `deletedTopics` holds the ids of topics that the cluster
+   * reported as deleted. Throws ObjectStoreError.
    */
   async objectionTo(newer: BaseContents, deletedTopics: ReadonlySet<string>): Promise<string | undefined> {
     const { clusterId, hasSecrets } = this.backup
@@ -61,7 +61,7 @@ export class BaseContents {
     if (filled.length === 0) return undefined
     const surviving = filled.filter(({ topicId }) => newer.#topics.has(topicId))
     if (surviving.length === 0) return `${other} has none of its topics that contain records`
-    // A topic that a rollback lost is just as absent as one that was deleted.
+    // Absence alone does not tell a deleted topic from one that was lost in a rollback.
     const absent = new Set(filled.map(({ topicId }) => topicId).filter((id) => !newer.#topics.has(id)))
     const lost = [...absent].filter((id) => !deletedTopics.has(id))
     if (lost.length > 0) {
@@ -88,7 +88,7 @@ export class BaseContents {
     return `topic${topicIds.length > 1 ? 's' : ''} ${names.join(', ')}${more > 0 ? ` and ${more} more` : ''}`
   }
 
-  /** Whether the partition's log in `newer` passed through this end. */
+  /** Whether the partition's log in `newer` continues the log that ended at `next` in this base. */
   async #isContinued(
     own: PartitionPieces,
     { next, last }: Pick<BeforeLoss, 'next' | 'last'>,
@@ -101,7 +101,7 @@ export class BaseContents {
     const holding = later.pieces.find(({ from, to }) => from <= offset && offset < to)
     const before = await this.#batchAt(last, offset)
     const after = holding === undefined ? undefined : await this.#batchAt(holding, offset)
-    // Compaction leaves fillers, and rewrites batches within their offsets.
+    // Compaction leaves filler batches, and rewrites batches within their offset range.
     if (before === undefined || after === undefined) return true
     if (before.baseOffset !== after.baseOffset) return false
     return before.crc === after.crc || this.#mayCompact(own) || newer.#mayCompact(own)
@@ -113,7 +113,7 @@ export class BaseContents {
     return policy?.includes('compact') === true
   }
 
-  /** Undefined: only a filler covers the offset. */
+  /** Returns undefined if only a filler batch covers the offset. */
   async #batchAt(piece: PlacedPiece, offset: number): Promise<BatchPrint | undefined> {
     const bytes = await readChecked(this.#store, piece)
     for (const at of batchesIn(bytes)) {

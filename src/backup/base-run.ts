@@ -22,30 +22,30 @@ import { OffsetsWatch } from './offsets-watch.ts'
 import { StoreRetrier } from './store-retrier.ts'
 import { Condition } from '../env/condition.ts'
 
-/** A chunk is written so often, unless there is nothing new. */
+/** How often a chunk is written, provided there is new data. */
 const INTERVAL_MS = 3_000
-/** The folder says so often that nothing new is missing. */
+/** An idle backup writes an empty chunk this often, to record that it is still up to date. */
 const IDLE_MS = 60_000
-/** What is read waits in memory for the chunk before it: at most this, and what is on its way from each node. */
+/** Limit on the fetched data buffered while the previous chunk uploads, not counting one fetch in flight per broker. */
 const CHUNK_BYTES = 32 * 1024 * 1024
 const METADATA_MS = 2_000
-/** A node that has lost its place to another one, and can't know yet, may say for so long that there is nothing new. */
+/** A deposed leader that does not know it yet may report "no new records" for up to this long. */
 const STALE_MS = 2_000
 const LOG_INTERVAL_MS = 60_000
-/** At the end the store has so long to take what was read. */
+/** On shutdown, the time allowed for uploading the data already fetched. */
 const LAST_MS = 10_000
 
 export interface BaseOptions {
   readonly env: ClientEnv & Pick<Env, 'log'>
   readonly cluster: Cluster
   readonly store: ObjectStore
-  /** Of the backup. */
+  /** The name of the backup. */
   readonly name: string
   readonly metadata: MetadataSource
-  /** Absent: secrets are not kept. */
+  /** Encrypts the secrets. If absent, secrets are not backed up. */
   readonly sealer?: Sealer | undefined
   readonly counts: BackupCounts
-  /** A partition is a lasting problem when every fetch of it has failed for this long. Absent: never. */
+  /** A partition becomes a persistent problem once every fetch of it has failed for this long. If absent, it never does. */
   readonly fetchTimeoutMs?: number
 }
 
@@ -58,21 +58,21 @@ export class BaseRun {
   readonly #retrier: StoreRetrier
   readonly #parts: StateParts
   readonly #heldOffsets = new HeldOffsets()
-  /** Of what passes, and repeats while it lasts. */
+  /** Rate-limits warnings about transient failures, which repeat while the failure lasts. */
   readonly #quietLog: QuietLog
   readonly #failure = Promise.withResolvers<never>()
-  /** Woken when there is room, or something to write. */
+  /** `#room` is woken when the buffer has space again, and `#due` when there is something to write. */
   readonly #room = new Condition()
   readonly #due = new Condition()
   readonly #ending = new Condition()
   readonly #written = new Condition()
   #draft = new ChunkDraft()
   #metadataOffset: number
-  /** Monotonic: all topics that were there then are followed. */
+  /** Every topic that existed at this monotonic time is being followed. */
   #topicsUpToMs: number
-  /** By name. */
+  /** Topic ids by topic name. */
   #topicIds: ReadonlyMap<string, string> = new Map()
-  /** Offsets that this run read have entered the backup. */
+  /** True once group offsets read by this run have entered the backup. */
   #hasOwnOffsets = false
   /** Why the last read of the metadata failed. */
   #metadataFailure: string | undefined
@@ -123,7 +123,7 @@ export class BaseRun {
     this.#takeMetadata(first, this.#topicsUpToMs)
   }
 
-  /** `folder`: of the base, new or not. Throws ObjectStoreError, and ClientError where it is the backup of another cluster. */
+  /** Opens the new or existing base in `folder`. Throws ObjectStoreError, or ClientError if the backup belongs to another cluster. */
   static async open(options: BaseOptions, folder: string): Promise<BaseRun> {
     const { metadata, store, env, sealer } = options
     const secrets = sealer !== undefined
@@ -141,7 +141,7 @@ export class BaseRun {
     return new BaseRun(options, writer, first)
   }
 
-  /** Everything that was acknowledged before then is in the store, by the wall clock; -1 until the first copy is complete. */
+  /** Every record acknowledged before this wall-clock time is in the store. -1 until the first copy is complete. */
   get upToMs(): number {
     const isIdle = this.#draft.isEmpty && this.#parts.isEmpty && this.#writer.upToMs >= 0
     return isIdle && !this.#writer.isWriting ? this.#takenUpToMs : this.#writer.upToMs
@@ -159,14 +159,14 @@ export class BaseRun {
     return [...metadata, ...this.#offsets.problems, ...this.#follower.problems]
   }
 
-  /** For how long the groups' offsets could not be read. */
+  /** How long reading the groups' offsets has been failing. */
   get offsetsFailingMs(): number {
     return this.#offsets.failingMs
   }
 
   /**
-   * Until `end` is called, or everything that was acknowledged before `untilMs` is in the store. Throws BackupIncomplete when only lasting
-   * problems stand in the way of that.
+   * Runs until `end` is called or every record acknowledged before `untilMs` is in the store. Throws BackupIncomplete if only
+   * persistent problems prevent that.
    */
   async run(untilMs = Infinity): Promise<void> {
     void this.#followMetadata()
@@ -179,14 +179,14 @@ export class BaseRun {
     }
   }
 
-  /** Until the store has everything that was acknowledged before `upToMs` (by default: a complete copy), or the run ends. */
+  /** Waits until the store has every record acknowledged before `upToMs` (by default, a complete copy) or the run ends. */
   async complete(upToMs = 0): Promise<void> {
     const isThere = (): boolean => this.#isEnding || this.upToMs >= upToMs
-    // An idle run moves `upToMs` without writing.
+    // Poll as well, because an idle run advances `upToMs` without writing.
     while (!isThere()) await this.#written.until(isThere, INTERVAL_MS, this.#options.env)
   }
 
-  /** What was read is still written, and `run` returns. */
+  /** Makes `run` return once the data already fetched has been written. */
   end(): void {
     this.#retrier.hurry(LAST_MS)
     this.#stopReading()
@@ -220,7 +220,7 @@ export class BaseRun {
     if (lasting.length > 0) throw new BackupIncomplete(lasting)
   }
 
-  /** Whether everything up to `untilMs` was read, except for what a lasting problem withholds. */
+  /** Whether everything up to `untilMs` has been read, except data that a persistent problem blocks. */
   #isBlocked(untilMs: number): boolean {
     if (untilMs === Infinity) return false
     const { clock } = this.#options.env
@@ -243,12 +243,12 @@ export class BaseRun {
     counts.recordBytes.add(draft.bytes)
   }
 
-  /** By the wall clock: everything that was acknowledged before then is in this process, or further. */
+  /** Every record acknowledged before this wall-clock time is buffered in this process or already in the store. */
   get #takenUpToMs(): number {
     return Math.max(this.#writer.upToMs, this.#readUpToMs)
   }
 
-  /** The same by this run's own reads, or -1. The store's time proves nothing after the clock was set back. */
+  /** Like `#takenUpToMs`, but from this run's own reads only, or -1. The stored time proves nothing after the clock was set back. */
   get #readUpToMs(): number {
     const { clock } = this.#options.env
     const upToMs = this.#followedUpToMs
@@ -288,13 +288,13 @@ export class BaseRun {
       try {
         const secrets = sealer !== undefined
         const copied = await metadata.read({ after: this.#metadataOffset, secrets })
-        // A node that is behind tells what was before.
+        // A lagging node returns older metadata, which is ignored.
         const isNewer = copied !== undefined && copied.offset > this.#metadataOffset
         if (isNewer && !this.#isEnding) this.#takeMetadata(copied, this.#topicsUpToMs)
         if (copied === undefined || isNewer) this.#topicsUpToMs = askedMs
         this.#metadataFailure = undefined
         this.#releaseOffsets()
-        // It may be all that was waited for.
+        // The writer may have been waiting only for this metadata read.
         this.#due.wake()
       } catch (error) {
         // Without the metadata, new topics would be left out of a backup that reports no lag.

@@ -1,5 +1,5 @@
-// The bases of a backup. Each is whole by itself: a new one reads everything again, which is how a backup forgets what the cluster has
-// long deleted.
+// Lists, inspects and deletes the bases of a backup. A base is a self-contained copy. A new base reads everything again, which is how
+// a backup drops data that the cluster deleted long ago.
 
 import type { ObjectStore } from '../objects/object-store.ts'
 import { allChunks, openTail } from './chain.ts'
@@ -10,14 +10,14 @@ import { decodePart, isBackupDamage, readIndex } from './object-end.ts'
 
 const DELETED_AT_ONCE = 500
 
-/** Their folders, the oldest first. */
+/** Returns the folders of a backup's bases, oldest first. */
 export const listBases = (store: Pick<ObjectStore, 'list'>, backup: string): Promise<readonly string[]> =>
   listFolders(store, folderOf(backup))
 
 /** The id by which commands name a base. */
 export const idOfBase = (folder: string): string => folder.split('/').at(-2)!
 
-/** The cluster that the newest readable base belongs to; undefined: there is none. */
+/** Returns the cluster id of the newest readable base, or undefined if there is none. */
 export async function clusterOfBackup(
   store: Pick<ObjectStore, 'get' | 'list'>,
   backup: string,
@@ -45,19 +45,19 @@ export interface BaseFacts {
   readonly name: string
   /** The id of this base, for `--copy`. */
   readonly copy: string
-  /** Null: it has nothing yet, or is damaged. */
+  /** Null if the base is still empty or is damaged. */
   readonly clusterId: string | null
-  /** It can bring back the cluster as of any time between these; null: it is not complete. */
+  /** The base can restore the cluster as of any time from `fromMs` to `toMs`. Both are null if it is incomplete. */
   readonly fromMs: number | null
   readonly toMs: number | null
-  /** Everything that was acknowledged before is in it. */
+  /** Every record acknowledged before this time is in the base. */
   readonly upToMs: number | null
-  /** Its index can't be read. Only `chronik backup verify` finds damaged records. */
+  /** True if the base's index is unreadable. Only `chronik backup verify` finds damaged records. */
   readonly isDamaged: boolean
   readonly bytes: number
 }
 
-/** Of all backups, the oldest base of each first. Looks at the name of each object. */
+/** Describes the bases of all backups, oldest first within each backup. Lists every object. */
 export async function factsOfBases(store: Pick<ObjectStore, 'get' | 'list'>): Promise<BaseFacts[]> {
   const sizes = new Map<string, number>()
   for await (const { name, bytes } of listAll(store, backupsFolder)) {
@@ -107,7 +107,7 @@ function damagedOr(error: unknown): 'damaged' {
 }
 
 export async function deleteBase(store: ObjectStore, folder: string): Promise<void> {
-  // The last first: what is left of it where this ends early still begins with its first chunk.
+  // Delete in reverse order, so that after an interruption the remainder still starts with its first chunk.
   const names: string[] = []
   for await (const { name } of listAll(store, folder)) names.push(name)
   for (let end = names.length; end > 0; end -= DELETED_AT_ONCE) {

@@ -1,5 +1,5 @@
-// Writes the chunks of a base one after the other, and now and then a page with their indexes. All that it must know to go on is in the
-// folder, so the process that writes a backup keeps nothing of its own.
+// Appends chunks to a base, and periodically a page that collects their indexes. Everything needed to resume is in the base's folder,
+// so the backup process keeps no local state.
 
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { Clock, Random } from '../env/env.ts'
@@ -12,14 +12,14 @@ import { chunkFolder, newWord, pageFolder, parseWord } from './names.ts'
 import { objectEnd } from './object-end.ts'
 import { Positions } from './positions.ts'
 
-/** A page comes after so many chunks, or so much of their indexes: whoever opens the backup reads at most these one by one. */
+/** A page is written after this many chunks or index bytes, which bounds the chunks a reader must open one by one. */
 const PAGE_CHUNKS = 256
 const PAGE_INDEX_BYTES = 16 * 1024 * 1024
-/** So often it is looked whether somebody else writes there, and after each of the first chunks. */
+/** How often the writer checks for a concurrent writer. It also checks after each of the first `FIRST_CHUNKS` chunks. */
 const LOOK_MS = 30_000
 const FIRST_CHUNKS = 5
 
-/** Another process writes the same backup, and goes on with it. */
+/** Thrown when another process is writing to the same base, or has deleted it. This process must stop. */
 export class WrittenByOther extends Error {
   override readonly name = 'WrittenByOther'
 }
@@ -33,10 +33,10 @@ interface Written {
 export interface ChainWriterOptions {
   readonly store: ObjectStore
   readonly env: { readonly clock: Clock; readonly random: Random }
-  /** Of the base, with its slash. */
+  /** The base's folder, with a trailing slash. */
   readonly folder: string
   readonly clusterId: string
-  /** Nobody keeps the secrets up to date any more: old passwords would come back with them, and users who are gone. */
+  /** Drops the stored secrets because this run cannot update them: a restore would revive old passwords and deleted users. */
   readonly leavesOutSecrets?: boolean
   /** For tests. */
   readonly pageChunks?: number
@@ -44,22 +44,22 @@ export interface ChainWriterOptions {
 
 export class ChainWriter {
   readonly #options: ChainWriterOptions
-  /** Of all that was written. */
+  /** Each partition's position after all chunks written so far. */
   readonly positions: Positions
   #number: number
   #previous: string | null
   #state: StatePlaces
   #topicDefaults: ChunkIndex['topicDefaults']
   #earlierPages: string[]
-  /** In no page yet. */
+  /** Chunks that are not in a page yet. */
   #unpaged: Written[]
-  /** An early chunk of the chain: if it is gone, the base was deleted, and what is appended to it can't be restored. */
+  /** An early chunk of the chain. If it disappears, the base was deleted and anything appended to it cannot be restored. */
   #witness: string | null
   #written = 0
   #lookedMs: number
   #upToMs: number
   #isWriting = false
-  /** Of those that wrote here before, and else of this one. */
+  /** The cluster id in the existing chunks, or this cluster's id if the base is empty. */
   readonly clusterId: string
 
   private constructor(options: ChainWriterOptions, tail: ChainTail | undefined) {
@@ -79,22 +79,22 @@ export class ChainWriter {
     this.clusterId = index?.clusterId ?? options.clusterId
   }
 
-  /** Goes on with what is in the folder. Throws ObjectStoreError. */
+  /** Resumes after the chunks already in the folder. Throws ObjectStoreError. */
   static async open(options: ChainWriterOptions): Promise<ChainWriter> {
     return new ChainWriter(options, await openTail(options.store, options.folder))
   }
 
-  /** -1: the first copy is not complete. */
+  /** The `upToMs` of the last chunk. -1 until the first copy is complete. */
   get upToMs(): number {
     return this.#upToMs
   }
 
-  /** What the next chunk holds is on its way. */
+  /** True while a chunk is being uploaded. */
   get isWriting(): boolean {
     return this.#isWriting
   }
 
-  /** Where the state is that the next chunk may refer to. */
+  /** The locations of the latest metadata, secrets and offsets, which the next chunk may refer to. */
   get state(): StatePlaces {
     return this.#state
   }
@@ -103,7 +103,7 @@ export class ChainWriter {
     return this.#topicDefaults !== null
   }
 
-  /** `persist` calls what it is given until it succeeds. Throws WrittenByOther. */
+  /** Appends one chunk. `persist` retries each store request until it succeeds. Throws WrittenByOther. */
   async write(
     draft: ChunkDraft,
     parts: NewStateParts,
@@ -163,7 +163,7 @@ export class ChainWriter {
     this.#unpaged = []
   }
 
-  /** Of two that write at the same time, the one that is behind ends; what either wrote is whole. */
+  /** Of two concurrent writers, the one that is behind stops. Each writer's chain stays consistent. */
   async #lookForOthers(own: string, persist: Persist): Promise<void> {
     const { store, env, folder } = this.#options
     const nowMs = env.clock.monotonicMs()
@@ -191,7 +191,7 @@ export class ChainWriter {
   }
 }
 
-/** Tries it again until it succeeds or nobody wants it any more; then it fails. */
+/** Retries `action` until it succeeds. Rejects if the caller shuts down first. */
 export type Persist = (action: () => Promise<void>) => Promise<void>
 
 async function exists(store: Pick<ObjectStore, 'get'>, name: string): Promise<boolean> {

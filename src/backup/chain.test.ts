@@ -1,4 +1,4 @@
-// The chain of chunks: who goes on with it, what two writers at once leave, and what is read back of it.
+// Tests the chunk chain: resuming it, concurrent writers, and reading it back.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -27,7 +27,7 @@ const offsetsOf = async (store: MemoryStore): Promise<readonly (readonly number[
 const damageOf = async (store: MemoryStore): Promise<readonly string[]> =>
   (await verifyBackup(store, await opened(store), {})).problems
 
-test('a writer goes on where another one ended, over pages too', async () => {
+test('a writer resumes where another one stopped, also across pages', async () => {
   const store = new MemoryStore()
   for (let round = 0; round < 5; round++) {
     const writer = await openWriter(store, { pageChunks: 3, env: writerEnv(round) })
@@ -40,7 +40,7 @@ test('a writer goes on where another one ended, over pages too', async () => {
   assert.deepEqual(await damageOf(store), [])
 })
 
-test('of two writers the one that is behind ends, and what counts is whole', async () => {
+test('of two concurrent writers the one that is behind stops, and the winning chain is complete', async () => {
   const store = new MemoryStore()
   const first = await openWriter(store, { env: writerEnv(1) })
   await writeChunk(first, [pieceOf(0, 2)])
@@ -58,7 +58,7 @@ test('of two writers the one that is behind ends, and what counts is whole', asy
   assert.deepEqual(await damageOf(store), [])
 })
 
-test('a backup is opened as of a time', async () => {
+test('a backup can be opened as of a point in time', async () => {
   const store = new MemoryStore()
   const env = writerEnv()
   const clock = new FakeClock({ nowMs: 1_000 })
@@ -79,7 +79,7 @@ test('a backup is opened as of a time', async () => {
   }
 })
 
-test('records that took the place of others are the ones that count', async () => {
+test('records that replaced earlier ones at the same offsets take precedence', async () => {
   const store = new MemoryStore()
   const writer = await openWriter(store)
   await writeChunk(writer, [pieceOf(0, 4)])
@@ -92,7 +92,7 @@ test('records that took the place of others are the ones that count', async () =
   assert.deepEqual(await damageOf(store), [])
 })
 
-test('whatever is damaged or gone is told, and so is what went before it was read', async () => {
+test('damaged or missing objects are reported, and so are records deleted before they were read', async () => {
   const store = new MemoryStore()
   const writer = await openWriter(store)
   await writeChunk(writer, [pieceOf(0, 4)])
@@ -114,7 +114,7 @@ test('whatever is damaged or gone is told, and so is what went before it was rea
   assert.ok(second.startsWith(chunkFolder(FOLDER)))
 })
 
-test('folders are found in a store that goes on after names alone that it has', async () => {
+test('folders are listed in a store that can only resume a listing after an existing name', async () => {
   class PickyStore extends MemoryStore {
     override list(prefix: string, after = ''): Promise<ObjectList> {
       return super.list(prefix, this.objects.has(after) ? after : '')

@@ -1,5 +1,5 @@
-// The chunks of one base in their order. Each names the one that it follows, so what two processes wrote at the same time never mixes:
-// the longest chain counts, and each chain is whole by itself.
+// Reads the chunks of one base in order. Each chunk names its predecessor, so the output of two concurrent writers never mixes: the
+// longest chain wins, and each chain is self-contained.
 
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import { type ChunkIndex, chunkIndex, type BackupPage, backupPage } from './chunk-index.ts'
@@ -10,30 +10,30 @@ import { damaged, decodePart, indexIn, readIndex } from './object-end.ts'
 const READ_AT_ONCE = 16
 
 export interface KnownChunk {
-  /** The last one of its name. */
+  /** The last path component of the chunk's object name. */
   readonly word: string
   readonly bytes: number
   readonly index: ChunkIndex
 }
 
 export interface ReadPage extends Omit<BackupPage, 'chunks'> {
-  /** At least one. */
+  /** Never empty. */
   readonly chunks: readonly KnownChunk[]
 }
 
-/** The newest part of a chain: the last page, and the chunks that are in none yet. */
+/** The newest part of a chain: the last page, and the chunks that are not in a page yet. */
 export interface ChainTail {
-  /** Of the base, with its slash. */
+  /** The base's folder, with a trailing slash. */
   readonly folder: string
   readonly page: ReadPage | undefined
   readonly chunks: readonly KnownChunk[]
-  /** The last of all. */
+  /** The newest chunk of the chain. */
   readonly head: KnownChunk
 }
 
 /** The copy cannot be opened as of this chunk's time or later. */
 export class MissingChunk extends ObjectStoreError {
-  /** When the chunk was written; undefined: its name does not say. */
+  /** When the chunk was written, or undefined if its name cannot be parsed. */
   readonly writtenMs: number | undefined
 
   constructor(folder: string, word: string) {
@@ -48,10 +48,13 @@ export class MissingChunk extends ObjectStoreError {
 
 type Reading = Pick<ObjectStore, 'get' | 'list'>
 
-/** As of a time; undefined: nothing was there yet. Throws ObjectStoreError: `corrupt` where a chunk is missing. */
+/**
+ * Opens the chain as of `atMs`. Returns undefined if it was empty then. Throws ObjectStoreError, with code `corrupt` if a chunk is
+ * missing.
+ */
 export async function openTail(store: Reading, folder: string, atMs = Infinity): Promise<ChainTail | undefined> {
   const pages = await wordsUpTo(store, pageFolder(folder), 0, atMs)
-  // Where two processes wrote, the last page may be of the chain that does not count.
+  // After concurrent writers, the last page may belong to the losing chain.
   for (const last of [...pages.toReversed(), undefined]) {
     const from = last === undefined ? 0 : last.number + 1
     const listed = await wordsUpTo(store, chunkFolder(folder), from, atMs)
@@ -69,7 +72,7 @@ export async function openTail(store: Reading, folder: string, atMs = Infinity):
   return undefined
 }
 
-/** From the first to the head. */
+/** Yields every chunk of the chain, from the first to the head. */
 export async function* allChunks(store: Reading, tail: ChainTail): AsyncGenerator<KnownChunk> {
   for (const word of tail.page?.earlier ?? []) {
     yield* (await readPage(store, tail.folder, word)).chunks
@@ -104,7 +107,7 @@ async function readChunks(store: Reading, folder: string, listed: readonly Liste
   return chunks
 }
 
-/** One that another follows, and that should be among them; those before `from` are in pages. */
+/** Returns a predecessor that a chunk names but that is not in `chunks`. Chunks numbered below `from` are in pages. */
 function missingFrom(chunks: readonly KnownChunk[], from: number): string | undefined {
   const there = new Set(chunks.map(({ word }) => word))
   for (const { index } of chunks) {
@@ -115,7 +118,7 @@ function missingFrom(chunks: readonly KnownChunk[], from: number): string | unde
   return undefined
 }
 
-/** The longest chain that follows `before`. `chunks` in the order of their names. */
+/** Returns the longest chain that follows `before`. `chunks` must be sorted by name. */
 function chainAfter(before: string | null, chunks: readonly KnownChunk[]): readonly KnownChunk[] {
   const byWord = new Map(chunks.map((chunk) => [chunk.word, chunk]))
   let longest: KnownChunk[] = []
@@ -127,7 +130,7 @@ function chainAfter(before: string | null, chunks: readonly KnownChunk[]): reado
       word = chunk.index.previous
       chunk = word === null ? undefined : byWord.get(word)
     }
-    // Of two that are as long, the first counts, as it does for who writes them.
+    // On a tie the first chain wins, which is the rule that the writers apply too.
     if (word === before && chain.length > longest.length) longest = chain
   }
   return longest.toReversed()

@@ -1,4 +1,4 @@
-// A chunk that is being filled: record batches as they came, by partition, then parts of the cluster's state, then the index.
+// A chunk under construction. Its layout is: record batches as fetched, grouped by partition, then cluster state, then the index.
 
 import { assert } from '../base/assert.ts'
 import { partitionPoint } from '../base/binary-search.ts'
@@ -9,10 +9,10 @@ import { hasTransactionalBatch } from '../records/markers.ts'
 import { type ChunkIndex, encodeChunkIndex, type RecordPiece, type PartPlace } from './chunk-index.ts'
 import { objectEnd } from './object-end.ts'
 
-/** What was read of one partition at once. */
+/** The data that one fetch returned for one partition. */
 export interface TakenPiece extends Omit<RecordPiece, 'at' | 'bytes' | 'crc' | 'isTransactional'> {
   readonly topicId: string
-  /** Whole batches; none where only the log start moved. */
+  /** Complete record batches. Empty if only the log start offset moved. */
   readonly batches: Uint8Array
 }
 
@@ -29,7 +29,7 @@ export type NewStateParts = { readonly [Part in keyof StatePlaces]?: Uint8Array 
 export interface SealedChunk {
   readonly body: ObjectBody
   readonly index: ChunkIndex
-  /** As it stands in the chunk. */
+  /** The index as it is stored in the chunk. */
   readonly encodedIndex: Uint8Array
 }
 
@@ -37,7 +37,7 @@ export class ChunkDraft {
   readonly #topics = new Map<string, Map<number, DraftPiece[]>>()
   #bytes = 0
 
-  /** Of records. */
+  /** The size of the buffered record batches. */
   get bytes(): number {
     return this.#bytes
   }
@@ -68,7 +68,10 @@ export class ChunkDraft {
     last.batches.push(batches)
   }
 
-  /** `word`: its own name, which the places in it have. Parts of the state that are not new stay where `before` says. */
+  /**
+   * Builds the chunk object. `word` is the chunk's own id, which locations inside it refer to. Unchanged parts of the state keep
+   * their locations from `before`.
+   */
   seal(
     word: string,
     state: { readonly before: StatePlaces; readonly parts: NewStateParts },
@@ -105,10 +108,10 @@ export class ChunkDraft {
   }
 }
 
-/** Many byte arrays as one object, without a copy of them. */
+/** Presents several byte arrays as one object body without copying them. */
 export class JoinedBody implements ObjectBody {
   readonly #chunks: Uint8Array[] = []
-  /** Where each begins. */
+  /** The byte position at which each array starts. */
   readonly #starts: number[] = []
   #bytes = 0
 
@@ -134,7 +137,7 @@ export class JoinedBody implements ObjectBody {
     return Promise.resolve(parts)
   }
 
-  /** The last chunk that begins at or before `at`. */
+  /** Returns the index of the last array that starts at or before `at`. */
   #holding(at: number): number {
     return Math.max(0, partitionPoint(this.#starts.length, (i) => this.#starts[i]! <= at) - 1)
   }

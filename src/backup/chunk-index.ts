@@ -1,8 +1,9 @@
-// What a chunk of a backup holds, as it says itself at its end: which records of which partitions, where in it each piece lies, and where
-// the cluster's state is. Chunks are never written anew, so this format is read for ever.
+// The index at the end of each backup chunk: which offsets of which partitions the chunk holds, where each piece lies in it, and
+// where the cluster state is stored. Chunks are never rewritten, so this format must stay readable forever.
 //
-// A chunk has version 1 only if it holds something that a restore of version 0.2.0 would get wrong: transactional batches, whose aborted
-// records it would expose, or offsets of share groups. That version reads every index before it changes anything, and refuses version 1.
+// A chunk has version 1 only if it holds something that a restore of version 0.2.0 would get wrong: transactional batches, whose
+// aborted records it would expose, or offsets of share groups. That version reads every index before it changes anything, and refuses
+// version 1.
 
 import { encodeVersioned, type InputOf, type ValueOf, versioned } from '../protocol/message.ts'
 import {
@@ -20,9 +21,9 @@ import {
   ZERO_UUID,
 } from '../protocol/schema.ts'
 
-/** Part of a chunk, perhaps of an earlier one. */
+/** A byte range in this chunk or an earlier one. */
 const place = struct([
-  /** The last word of its name. */
+  /** The last path component of that chunk's object name. */
   field('chunk', string),
   field('at', int64),
   field('bytes', uint32),
@@ -32,23 +33,23 @@ const place = struct([
 
 const piece = struct([
   field('partition', int32),
-  /** The first offset that it stands for; below the end of the piece before, it takes the place of what that held from there on. */
+  /** The first offset that the piece covers. If it is below the end of the previous piece, it replaces the records from there on. */
   field('from', int64),
   /** Exclusive. */
   field('to', int64),
-  /** So many offsets before `from` went, by retention or by hand, before they were read. */
+  /** How many offsets before `from` were removed by retention or DeleteRecords before the backup read them. */
   field('missed', int64),
-  /** Of the log, when it was read. */
+  /** The partition's log start offset at the time of the fetch. */
   field('logStart', int64),
-  /** Of the last batch up to `to`; -1: there is none. */
+  /** The leader epoch of the last batch before `to`, or -1 if there is none. */
   field('lastEpoch', int32),
   /** -1: no timestamp. */
   field('maxTimestampMs', int64),
   field('at', int64),
-  /** 0: only the log start moved. */
+  /** 0 if only the log start offset moved. */
   field('bytes', uint32),
   field('crc', uint32),
-  /** It has transactional batches or markers. */
+  /** True if the piece has transactional batches or transaction markers. */
   field('isTransactional', bool, { since: 1, default: false }),
 ])
 
@@ -58,12 +59,12 @@ export const chunkIndex = versioned({
   flexibleSince: 0,
   fields: [
     field('clusterId', string),
-    /** The last word of the name of the chunk that it follows; null: it is the first. */
+    /** The last path component of the previous chunk's name, or null for the first chunk. */
     field('previous', nullable(string)),
     field('writtenMs', int64),
-    /** Everything that was acknowledged before is here or in earlier chunks; -1: the first copy is not complete. */
+    /** Every record acknowledged before this time is in this chunk or an earlier one. -1 until the first copy is complete. */
     field('upToMs', int64),
-    /** Those in force. Null only before the first copy is complete; `secrets` also where they are not kept. */
+    /** The locations of the current state. Null only until the first copy is complete; `secrets` also if they are not backed up. */
     field('metadata', nullable(place)),
     field('secrets', nullable(place)),
     field('offsets', nullable(place)),
@@ -84,13 +85,13 @@ export type ChunkIndex = ValueOf<typeof chunkIndex>
 export type RecordPiece = ChunkIndex['topics'][number]['pieces'][number]
 export type PartPlace = NonNullable<ChunkIndex['metadata']>
 
-/** In the oldest version that can hold it. */
+/** Encodes the index in the oldest version that can represent it. */
 export function encodeChunkIndex(index: ChunkIndex): Uint8Array {
   const isTransactional = index.topics.some(({ pieces }) => pieces.some((one) => one.isTransactional))
   return encodeVersioned(chunkIndex, isTransactional || index.hasShareGroups ? 1 : 0, index)
 }
 
-/** How far each partition is, so that whoever goes on need not look through all that came before. */
+/** The position of one partition, stored so that a resuming writer need not scan all earlier chunks. */
 const position = struct([
   field('partition', int32),
   field('next', int64),
@@ -104,10 +105,10 @@ export const backupPage = versioned({
   versions: [0, 0],
   flexibleSince: 0,
   fields: [
-    /** All pages before it in their order, by the last words of their names. A page is called as its last chunk is. */
+    /** The ids (last path components) of all earlier pages, in order. A page has the same id as its last chunk. */
     field('earlier', array(string)),
     field('chunks', array(struct([field('word', string), field('bytes', int64), field('index', bytes)]))),
-    /** After the last of them. */
+    /** The partitions' positions after the page's last chunk. */
     field('positions', array(struct([field('topicId', uuid), field('partitions', array(position))]))),
   ],
 })
@@ -115,7 +116,7 @@ export const backupPage = versioned({
 export type BackupPage = ValueOf<typeof backupPage>
 export type BackupPageInput = InputOf<typeof backupPage>
 
-/** The committed offsets of one consumer group, or the start offsets of one share group; a chunk holds one after the other. */
+/** The committed offsets of one consumer group, or the start offsets of one share group. A chunk stores a sequence of these. */
 export const offsetsOfGroup = versioned({
   name: 'OffsetsOfGroup',
   versions: [0, 1],
@@ -137,12 +138,12 @@ export const offsetsOfGroup = versioned({
                 field('offset', int64),
                 /** -1: not known. */
                 field('leaderEpoch', int32),
-                /** What the committer noted beside it. */
+                /** The metadata string of the offset commit. */
                 field('metadata', nullable(string)),
               ]),
             ),
           ),
-          /** Of the topic that had the name when the offsets were read. Zero: unknown. Version 0.2.0 skips the tag. */
+          /** The id of the topic that had this name when the offsets were read, or zero if unknown. Version 0.2.0 skips the tag. */
           field('topicId', uuid, { tag: 0, default: ZERO_UUID }),
         ]),
       ),

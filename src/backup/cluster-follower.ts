@@ -1,4 +1,4 @@
-// Reads all partitions of a cluster, each from where it is led, wherever that moves.
+// Fetches every partition of a cluster from its leader, and follows leader changes.
 
 import type { Cluster, ClusterInfo, NodeInfo, TopicInfo } from '../client/cluster.ts'
 import type { Logger, Timer } from '../env/env.ts'
@@ -7,12 +7,12 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { placeKey } from '../client/consumer/fetch-session.ts'
 import { type Followed, NodeReader, type ReaderHost } from './node-reader.ts'
 
-/** Until it is looked again who leads what nobody was known to lead. */
+/** The delay between metadata refreshes while a partition has no known leader. */
 const LOOK_MS = 200
-/** An election takes less. */
+/** How long partitions may be leaderless before a warning is logged. Longer than an election takes. */
 const WAIT_MS = 10_000
 const LOG_INTERVAL_MS = 60_000
-/** Of topics asked for by name; more are asked for with all others. */
+/** With more topics than this, the Metadata request asks for all topics instead of naming them. */
 const NAMES_MAX = 500
 
 type FollowerOptions<P extends Followed> = Omit<ReaderHost<P>, 'quietLog' | 'lost'> & { readonly log: Logger }
@@ -24,7 +24,7 @@ export class ClusterFollower<P extends Followed> {
   readonly #readers = new Map<number, NodeReader<P>>()
   #leaderless = new Set<P>()
   readonly #quietLog: QuietLog
-  /** Since when there has always been a partition without a leader. */
+  /** Since when at least one partition has continuously been without a leader. */
   #waitSinceMs: number | undefined
   #look: Timer | undefined
   #isLooking = false
@@ -81,7 +81,7 @@ export class ClusterFollower<P extends Followed> {
         this.#sayWhoWaits()
         this.#lookSoon(LOOK_MS)
       }
-      // Where nobody answers, nobody is known to lead.
+      // If no broker responds, the leaders stay unknown and the refresh is retried.
       this.#cluster.refresh(names.length > NAMES_MAX ? 'all' : names).then(looked, () => looked())
     })
   }
@@ -108,7 +108,7 @@ export class ClusterFollower<P extends Followed> {
 
   #assign(): void {
     for (const partition of this.#leaderless) {
-      // Another topic may have the name by now.
+      // The topic may have been deleted and re-created under the same name.
       if (this.#cluster.topic(partition.topic)?.topicId !== partition.topicId) continue
       const leader = this.#cluster.leaderOf(partition.topic, partition.partition)
       if (leader === undefined) continue
@@ -117,7 +117,7 @@ export class ClusterFollower<P extends Followed> {
     }
   }
 
-  /** Of a node that has another address since it started anew, a new one. */
+  /** Returns the node's reader. Replaces it if the node has restarted with another address. */
   #readerOf(node: NodeInfo): NodeReader<P> {
     const known = this.#readers.get(node.id)
     if (known?.isAt(node) === true) return known

@@ -1,5 +1,5 @@
-// What a backup holds beside records: the cluster's metadata, its secrets where there is a key for them, and what consumer groups have
-// committed. Each part is written when it has changed.
+// The contents of a backup other than records: the cluster's metadata, its secrets if a key was given, and the groups' committed
+// offsets. Each part is written only when it has changed.
 
 import { crc32c } from '../base/crc32c.ts'
 import { asOffset } from '../base/brand.ts'
@@ -20,22 +20,22 @@ import type { TopicDefaults } from './topic-defaults.ts'
 
 export interface CopiedState {
   readonly clusterId: string
-  /** Of the metadata log. */
+  /** The offset in the metadata log that this state reflects. */
   readonly offset: number
-  /** A snapshot without what is secret, and one with that alone. */
+  /** `open` is a metadata snapshot without the secrets, and `secret` is a snapshot of only the secrets. */
   readonly open: Uint8Array
   readonly secret: Uint8Array | undefined
   /** Ids of topics that the node has seen deleted. Nodes before version 0.3.0 report none. */
   readonly deletedTopics?: readonly string[] | undefined
 }
 
-/** What the Kafka protocol does not tell. */
+/** Provides the cluster metadata that the Kafka protocol does not expose. */
 export interface MetadataSource {
-  /** Undefined: nothing has changed since the offset. `secrets`: with them. */
+  /** Returns undefined if nothing has changed since offset `after`. Includes the secrets if `secrets` is set. */
   read(options: { readonly after: number | undefined; readonly secrets: boolean }): Promise<CopiedState | undefined>
 }
 
-/** Another cluster's secrets are not taken for this one's. */
+/** The encryption context of the secrets. It names the cluster, so another cluster's secrets are rejected. */
 export const sealedFor = (clusterId: string): string => `chronik backup ${clusterId}`
 
 export interface EncodedOffsets {
@@ -43,7 +43,7 @@ export interface EncodedOffsets {
   readonly hasShareGroups: boolean
 }
 
-/** `topicIds`: by name. */
+/** Encodes the groups' offsets for a chunk. `topicIds` maps topic names to ids. */
 export function encodeOffsets(
   groups: readonly CommittedOfGroup[],
   topicIds: ReadonlyMap<string, string>,
@@ -65,7 +65,7 @@ export class StateParts {
   readonly #sealer: Sealer | undefined
   readonly #random: Random
   readonly #written = new Map<string, string>()
-  /** As last reported. */
+  /** The ids of deleted topics, as the cluster last reported them. */
   #deletedTopics: ReadonlySet<string> = new Set()
   #parts: { -readonly [Part in keyof NewStateParts]: NewStateParts[Part] } = {}
 
@@ -95,14 +95,14 @@ export class StateParts {
     this.#parts.hasShareGroups = hasShareGroups
   }
 
-  /** Null: they are unknown. */
+  /** Null means that the defaults are unknown. */
   takeTopicDefaults(defaults: TopicDefaults | null): void {
     const list = defaults === null ? null : Array.from(defaults, ([name, value]) => ({ name, value }))
     const text = new TextEncoder().encode(JSON.stringify(list))
     if (this.#isNew('topicDefaults', text)) this.#parts.topicDefaults = list
   }
 
-  /** Those that are to be written, which are the caller's from here on. */
+  /** Returns the parts that need to be written, and clears them. */
   give(): NewStateParts {
     const parts = this.#parts
     this.#parts = {}
@@ -119,7 +119,7 @@ export class StateParts {
 
 const LENGTH_BYTES = 4
 
-/** Throws ObjectStoreError. `name`: of the object that holds them. */
+/** Decodes the groups' offsets. `name` is the object that holds them, for error messages. Throws ObjectStoreError. */
 export function* offsetsIn(bytes: Uint8Array, name: string): Generator<OffsetsOfGroup> {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   for (let at = 0; at < bytes.length;) {
@@ -130,10 +130,10 @@ export function* offsetsIn(bytes: Uint8Array, name: string): Generator<OffsetsOf
   }
 }
 
-/** A later version of Chronik wrote it. */
+/** Thrown when the metadata was written by a later version of Chronik. */
 export class LaterMetadata extends Failure {}
 
-/** The metadata as nodes have it, from its parts. Throws LaterMetadata. */
+/** Rebuilds the metadata state from its snapshot parts. Throws LaterMetadata. */
 export function metadataFrom(parts: readonly Uint8Array[]): MetadataState {
   return applyMetadata(EMPTY_METADATA, parts.flatMap(recordsIn), asOffset(0))
 }
@@ -142,7 +142,7 @@ function recordsIn(part: Uint8Array): readonly MetadataRecord[] {
   try {
     return recordsOfSnapshot(part)
   } catch (error) {
-    // The bytes are as they were written.
+    // The bytes are intact, so a decoding error means a newer format.
     const why = messageOfError(error)
     throw new LaterMetadata(`use the version of Chronik that the cluster runs, or a later one: ${why}`, {
       cause: error,

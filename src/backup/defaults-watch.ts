@@ -7,13 +7,13 @@ import { readTopicDefaults, safestDefaults, type TopicDefaults } from './topic-d
 
 const POLL_MS = 5_000
 const RETRY_MS = 500
-/** Each refusal is a line in a node's audit log. */
+/** Poll rarely after a denial, because each one adds a line to the node's audit log. */
 const REFUSED_POLL_MS = 600_000
 
 export interface DefaultsWatchOptions {
   readonly cluster: Cluster
   readonly log: Logger
-  /** Null: the cluster refuses to tell them. */
+  /** Receives the defaults, or null if the cluster refuses to describe them. */
   take(defaults: TopicDefaults | null): void
   failed(error: unknown): void
 }
@@ -24,7 +24,7 @@ export class DefaultsWatch {
   readonly #known = new Map<number, TopicDefaults>()
   readonly #pending = new Set<number>()
   #timer: Timer | undefined
-  /** Monotonic. */
+  /** After a denial, polling pauses until this monotonic time. */
   #refusedUntilMs = -Infinity
   #isClosed = false
 
@@ -69,7 +69,7 @@ export class DefaultsWatch {
     }
   }
 
-  /** Other readers of the backup report a cluster that is unreachable. */
+  /** Ignores transient errors, because the backup's other readers already report an unreachable cluster. */
   #failed(error: unknown): void {
     if (this.#isClosed || isTransient(error)) return
     if (!(error instanceof KafkaError)) return this.#options.failed(error)

@@ -1,5 +1,5 @@
-// Backups as earlier versions wrote them, opened for ever. A new format adds a folder; none is changed.
-// `CHRONIK_WRITE_FIXTURE=backup-v<n> node --test src/backup/fixtures.test.ts` writes the one of a format that has none yet.
+// Backups written by earlier versions must stay readable forever. A new format adds a fixture folder, and existing ones never change.
+// `CHRONIK_WRITE_FIXTURE=backup-v<n> node --test src/backup/fixtures.test.ts` writes the fixture of a format that has none yet.
 
 import assert from 'node:assert/strict'
 import { existsSync, mkdirSync } from 'node:fs'
@@ -66,7 +66,7 @@ const SHARE_GROUP = {
   ],
 }
 
-/** One offset of partition 0. The backup looks only at a batch's header. */
+/** A transactional batch with one offset, for partition 0. The backup reads only the batch header. */
 function transactional(offset: number, producerId: number, bits = 0): TakenPiece {
   const piece = pieceOf(offset, offset + 1)
   putInt16(piece.batches, ATTRIBUTES_AT, TRANSACTIONAL_BIT | bits)
@@ -92,7 +92,7 @@ async function write(store: ObjectStore): Promise<void> {
   await writeChunk(writer, [pieceOf(4, 5)])
   await writeChunk(writer, [pieceOf(9, 10, { partition: 1, logStart: 7 })], { upToMs: 5 })
   const ended = [transactional(5, 7), transactional(6, 8), transactional(7, 7, CONTROL_BIT)]
-  // The next writer has to put the chunk into a page in the version that it has.
+  // The next writer must keep the chunk's index version when it copies the index into a page.
   await writeChunk(await openWriter(store, { env }), ended, { upToMs: 6 })
   parts.takeOffsets(encodeOffsets([SHARE_GROUP], new Map([['orders', TOPIC_ID]])))
   const next = await openWriter(store, { env, pageChunks: 2 })

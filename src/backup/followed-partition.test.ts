@@ -1,4 +1,4 @@
-// What is taken of a partition, what is said of offsets that are gone, and when everything is read.
+// Tests what is taken from a fetch, how deleted offsets are reported, and when a partition counts as caught up.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -21,7 +21,7 @@ function answer(
   return { place, errorCode: 0, highWatermark, logStart, isOther: false, bytes }
 }
 
-test('it knows for how long fetches have failed, until one succeeds', () => {
+test('a partition tracks how long its fetches have been failing, until one succeeds', () => {
   const partition = new FollowedPartition({ topic: 'a', topicId: 'id', partition: 0 }, undefined, 0)
   assert.deepEqual([partition.failed(5), partition.failed(12)], [0, 7])
   const place = partition.place(1)
@@ -30,7 +30,7 @@ test('it knows for how long fetches have failed, until one succeeds', () => {
   assert.equal(partition.failed(20), 0)
 })
 
-test('whole batches are taken, and the rest of a cut one is asked for again', () => {
+test('complete batches are taken, and a truncated batch is fetched again', () => {
   const partition = followed()
   const { batches } = pieceOf(0, 3)
   const cut = new Uint8Array([...batches, ...pieceOf(3, 5).batches.subarray(0, 70)])
@@ -43,14 +43,14 @@ test('whole batches are taken, and the rest of a cut one is asked for again', ()
   assert.equal(partition.place(3).offset, 3)
 })
 
-test('everything is read up to the time at which the end was told that is reached', () => {
+test('reaching a high watermark advances upToMs to the time at which that watermark was fetched', () => {
   const partition = followed()
   const take = (from: number, to: number, highWatermark: number, askedMs: number): number => {
     partition.take(answer(partition, pieceOf(from, to).batches, { highWatermark }), askedMs)
     return partition.upToMs
   }
   assert.equal(take(0, 2, 4, 10), -Infinity)
-  // Others write as fast as it reads: it is never at the end, and yet gets on.
+  // Producers write as fast as the backup reads, so it never reaches the log end but still makes progress.
   assert.equal(take(2, 4, 8, 20), 10)
   assert.equal(take(4, 6, 12, 30), 10)
   assert.equal(take(6, 8, 12, 40), 20)
@@ -59,7 +59,7 @@ test('everything is read up to the time at which the end was told that is reache
   assert.equal(partition.upToMs, 60)
 })
 
-test('offsets that went before they were read are counted, but not those from before the backup', () => {
+test('offsets deleted before they were read are counted, except those from before the backup began', () => {
   const fresh = followed()
   assert.equal(fresh.goOnAt(7), true)
   const first = fresh.take(answer(fresh, pieceOf(7, 9).batches, { logStart: 7 }), 10)
@@ -72,7 +72,7 @@ test('offsets that went before they were read are counted, but not those from be
   assert.equal(known.take(answer(known, new Uint8Array(0), { logStart: 7 }), 10), undefined)
 })
 
-test('a beginning that another topic of the name told is not taken for its own', () => {
+test('a log start offset that came from another topic of the same name is discarded', () => {
   const partition = followed(4)
   assert.equal(partition.goOnAt(90), true)
   assert.equal(partition.take(answer(partition, new Uint8Array(0), { logStart: 5 }), 10), undefined)
@@ -82,7 +82,7 @@ test('a beginning that another topic of the name told is not taken for its own',
   assert.deepEqual([piece?.from, piece?.missed], [5, 1])
 })
 
-test('a log that ends before what was read is another one, and is read from its beginning', () => {
+test("a log that ends before the backup's position has diverged, and is read again from its start", () => {
   const partition = followed(9)
   assert.equal(partition.goOnAt(2), false)
   partition.beginAnew(2)

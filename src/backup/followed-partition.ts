@@ -1,4 +1,4 @@
-// One partition as a backup follows it: what was read of it, and up to which time that is everything.
+// The backup's state for one partition: its fetch position, and the time up to which it has read everything.
 
 import { crc32c } from '../base/crc32c.ts'
 import type { FetchedPlace, FetchPlace } from '../client/consumer/fetch-session.ts'
@@ -30,27 +30,30 @@ export class FollowedPartition implements PartitionOf {
   readonly topicId: string
   readonly partition: number
   #position: PositionIn
-  /** Nothing of it is in the backup, so nothing that went before it was read is missing there. */
+  /** True while the backup has nothing of this partition, so records deleted earlier do not count as missed. */
   #isNew: boolean
-  /** Offsets that went before they were read, to be told with the next piece. */
+  /** How many offsets were deleted before they were read. Reported with the next piece. */
   #missed = 0
-  /** Told with the next piece, whatever else that has. */
+  /** True if the position has jumped. The next fetch then yields a piece even if it has no records. */
   #hasMoved = false
-  /** While the beginning is known by the topic's name alone, which may be another topic's by now: where it was before. */
+  /**
+   * The previous position, kept while the new log start is unconfirmed: it was looked up by topic name, which may now be another
+   * topic's.
+   */
   #before: { readonly position: PositionIn; readonly missed: number } | undefined
-  /** As of the last answer; infinite before the first one. */
+  /** The high watermark in the last fetch response, or Infinity before the first. */
   #highWatermark = Infinity
-  /** Once this offset is read, everything up to this time is. */
+  /** Once `offset` is reached, every record acknowledged before `atMs` has been read. */
   #goal: { readonly offset: number; readonly atMs: number } | undefined
   #upToMs: number
   /** Since when every fetch has failed. */
   #failingSinceMs: number | undefined
-  /** Why it can't be read, once waiting is not expected to help. The next successful fetch clears it. */
+  /** Why the partition cannot be read, set once retrying is not expected to help. The next successful fetch clears it. */
   waitingFor: string | undefined
   /** When the last fetch that succeeded was sent; undefined before the first. */
   fetchedMs: number | undefined
 
-  /** `position` undefined: none of it is in the backup. It had no records at `sinceMs`, or all up to then were read. */
+  /** `position` is undefined if the backup has nothing of the partition. At `sinceMs` it was empty or had been read completely. */
   constructor(of: PartitionOf, position: PositionIn | undefined, sinceMs: number) {
     this.topic = of.topic
     this.topicId = of.topicId
@@ -64,12 +67,12 @@ export class FollowedPartition implements PartitionOf {
     return `${this.topic}-${this.partition}`
   }
 
-  /** Everything that was acknowledged before then is read. */
+  /** Every record acknowledged before this time has been read. */
   get upToMs(): number {
     return this.#upToMs
   }
 
-  /** A fetch failed. Returns for how long all fetches have. */
+  /** Records a failed fetch. Returns how long all fetches have been failing. */
   failed(nowMs: number): number {
     return nowMs - (this.#failingSinceMs ??= nowMs)
   }
@@ -80,7 +83,7 @@ export class FollowedPartition implements PartitionOf {
     return { topicId, partition, offset, lastEpoch, leaderEpoch }
   }
 
-  /** What an answer without an error holds that is new; undefined: nothing. Throws BadBatchError. */
+  /** Processes a successful fetch response. Returns the new data, or undefined if there is none. Throws BadBatchError. */
   take({ highWatermark, logStart, bytes }: FetchedPlace, askedMs: number): TakenPiece | undefined {
     const { next: from } = this.#position
     this.#failingSinceMs = undefined
@@ -105,7 +108,7 @@ export class FollowedPartition implements PartitionOf {
     return { topicId, partition, ...piece, batches: bytes.subarray(0, length) }
   }
 
-  /** A request that was sent then had an answer that told nothing newer than what is known. */
+  /** Advances `upToMs`, given that a fetch sent at `askedMs` showed nothing beyond the known high watermark. */
   caughtUp(askedMs: number): void {
     const { next } = this.#position
     if (this.#highWatermark === Infinity) return
@@ -122,7 +125,7 @@ export class FollowedPartition implements PartitionOf {
     this.#goal ??= { offset: this.#highWatermark, atMs: askedMs }
   }
 
-  /** The log does not have the next offset, but begins here. False: it ends before, and so is not the one that was read. */
+  /** Handles an out-of-range offset by skipping to `logStart`. Returns false if the log ends before the position, so it has diverged. */
   goOnAt(logStart: number): boolean {
     const { next } = this.#position
     if (!this.#isNew && logStart <= next) return false
@@ -133,7 +136,7 @@ export class FollowedPartition implements PartitionOf {
     return true
   }
 
-  /** Others stand where records were that were read before (a loss was accepted): what is read from here on takes their place. */
+  /** Restarts at `logStart` after the cluster accepted data loss. The records fetched from now on replace those read before. */
   beginAnew(logStart: number): void {
     this.#position = { next: logStart, lastEpoch: NO_EPOCH, logStart }
     this.#highWatermark = Infinity
@@ -143,7 +146,7 @@ export class FollowedPartition implements PartitionOf {
 }
 
 interface Scanned extends Pick<PositionIn, 'next' | 'lastEpoch'> {
-  /** Of the whole batches. */
+  /** The total size of the complete batches, in bytes. */
   readonly length: number
   readonly maxTimestampMs: number
 }

@@ -6,7 +6,7 @@ import { HeldOffsets } from './held-offsets.ts'
 
 const reading = (value: number) => ({ bytes: Uint8Array.of(value), hasShareGroups: false })
 
-test('the newest reading that the backup has passed is released, once', () => {
+test('the newest offsets snapshot that the backup has caught up with is released exactly once', () => {
   const held = new HeldOffsets()
   for (const value of [1, 2, 3]) held.hold(reading(value), value * 10)
   held.hold(reading(3), 40)
@@ -16,7 +16,7 @@ test('the newest reading that the backup has passed is released, once', () => {
   )
 })
 
-test('a backup that lags keeps few readings, spread over its lag', () => {
+test('a lagging backup keeps a bounded number of offsets snapshots, spread over its lag', () => {
   const held = new HeldOffsets()
   for (let ms = 0; ms <= 200; ms++) held.hold(reading(ms), ms)
   const kept: number[] = []

@@ -4,12 +4,12 @@
 
 import type { EncodedOffsets } from './cluster-state.ts'
 
-/** While the backup lags, it keeps this many readings, spread over the time that it lags by. */
+/** A lagging backup keeps at most this many snapshots of the offsets, spread over its lag. */
 const READINGS_MAX = 8
 
 interface Reading {
   readonly offsets: EncodedOffsets
-  /** On the monotonic clock, when the last response had arrived. */
+  /** When the last response arrived, on the monotonic clock. */
   readonly readMs: number
 }
 
@@ -31,7 +31,7 @@ export class HeldOffsets {
     readings.splice(dropped, 1)
   }
 
-  /** The newest offsets that were read by `upToMs`; they and all older ones are no longer held. */
+  /** Returns the newest offsets that were read by `upToMs`, and drops them and all older ones. */
   release(upToMs: number): EncodedOffsets | undefined {
     const count = this.#readings.findLastIndex(({ readMs }) => readMs <= upToMs) + 1
     return this.#readings.splice(0, count).at(-1)?.offsets

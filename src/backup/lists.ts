@@ -1,4 +1,4 @@
-// What a folder of a backup lists, page by page.
+// Lists the objects and folders of a backup, following the store's pagination.
 
 import type { ListedObject, ObjectStore } from '../objects/object-store.ts'
 import { beforeNumber, type ObjectWord, parseWord } from './names.ts'
@@ -7,13 +7,13 @@ export interface ListedWord extends ObjectWord {
   readonly bytes: number
 }
 
-/** What a backup wrote into the folder, in its order, from a number on. */
+/** Lists the chunks or pages in `folder` in order, starting at sequence number `from`. */
 export async function listWords(store: Pick<ObjectStore, 'list'>, folder: string, from = 0): Promise<ListedWord[]> {
   const words: ListedWord[] = []
   const after = from === 0 ? '' : `${folder}${beforeNumber(from)}`
   for await (const { name, bytes } of listAll(store, folder, after)) {
     const word = parseWord(name.slice(folder.length))
-    // Some stores begin earlier.
+    // Some stores start the listing earlier than requested.
     if (word !== undefined && word.number >= from) words.push({ ...word, bytes })
   }
   return words.toSorted((a, b) => (a.word < b.word ? -1 : 1))
@@ -33,17 +33,17 @@ export async function* listAll(
   }
 }
 
-/** Greater than whatever follows a slash in a name. */
+/** Sorts after every character that can follow a slash in an object name. */
 const AFTER_ALL = '~'
 
-/** The folders right below this one, with their slashes, in their order: a request for each. */
+/** Lists the direct subfolders of `parent` in order, with trailing slashes. Takes one request per folder. */
 export async function listFolders(store: Pick<ObjectStore, 'list'>, parent: string): Promise<readonly string[]> {
   const folders = new Set<string>()
   for (let after = ''; ;) {
     const { objects } = await store.list(parent, after)
     const folder = objects.map(({ name }) => folderIn(name, parent)).find((one) => one !== undefined)
     if (folder === undefined) return [...folders]
-    // This store goes on after names that it has, and after no others.
+    // This store can only resume a listing after an existing name, so fall back to listing every object.
     if (folders.has(folder)) return listFoldersByName(store, parent)
     folders.add(folder)
     after = `${folder}${AFTER_ALL}`

@@ -1,8 +1,7 @@
-// How the objects of a backup are called. Below the folder of a backup each base has one of its own; below that, chunks and pages are in
-// the order in which they were written.
+// The object names of a backup. Each base has its own folder below the backup's, and its chunks and pages sort in write order.
 //
 //   backups/<backup>/<time>-<random>/chunks/<number>-<time>-<random>
-//                                            /pages/<number of its last chunk>-<time>-<random>
+//                                   /pages/<number of its last chunk>-<time>-<random>
 
 import type { Random } from '../env/env.ts'
 
@@ -11,30 +10,30 @@ const NUMBER_DIGITS = 10
 const TIME_DIGITS = 14
 const RANDOM_BYTES = 6
 
-/** Letters, digits, and what else a word of an object's name may have. */
+/** A backup name may contain only characters that are valid in a path component of an object name. */
 export const BACKUP_NAME = /^[A-Za-z0-9_=-][A-Za-z0-9_=.-]{0,99}$/
 
 export interface ObjectWord {
-  /** Of the chunk, or of the last one in the page; from 0. */
+  /** The sequence number, from 0, of the chunk or of the page's last chunk. */
   readonly number: number
-  /** By the clock of who wrote it. */
+  /** When the object was written, by the writer's clock. */
   readonly timeMs: number
-  /** As it stands in the name. */
+  /** The complete last path component of the object name. */
   readonly word: string
 }
 
 export const folderOf = (backup: string): string => `${FOLDER}${backup}/`
-/** Of the store check's probe objects. It is no folder, which would be taken for a base. */
+/** The name prefix of the store check's probe objects. It is not a folder, because that would be mistaken for a base. */
 export const probePrefixOf = (backup: string): string => `${folderOf(backup)}store-check-`
 export const backupsFolder = FOLDER
 export const chunkFolder = (base: string): string => `${base}chunks/`
 export const pageFolder = (base: string): string => `${base}pages/`
 
-/** A folder, with its slash. */
+/** Returns the folder name for a new base, with a trailing slash. */
 export const newBase = (backup: string, nowMs: number, random: Random): string =>
   `${folderOf(backup)}${digits(nowMs, TIME_DIGITS)}-${randomText(random)}/`
 
-/** Of a base; undefined: no backup wrote it. */
+/** Returns when the base in `folder` was started, or undefined if the name is not that of a base. */
 export function beganMsOf(folder: string): number | undefined {
   const began = /\/(\d{14})-[0-9a-f]{12}\/$/.exec(folder)?.[1]
   return began === undefined ? undefined : Number(began)
@@ -44,10 +43,10 @@ export function newWord(number: number, timeMs: number, random: Random): string 
   return `${digits(number, NUMBER_DIGITS)}-${digits(timeMs, TIME_DIGITS)}-${randomText(random)}`
 }
 
-/** The place in a list before all with this number. */
+/** Returns a listing key that sorts just before all objects with this sequence number. */
 export const beforeNumber = (number: number): string => digits(number, NUMBER_DIGITS)
 
-/** Undefined: nothing that a backup wrote. */
+/** Returns undefined if `word` is not the id of a chunk or page. */
 export function parseWord(word: string): ObjectWord | undefined {
   const [, number, time] = /^(\d{10})-(\d{14})-[0-9a-f]{12}$/.exec(word) ?? []
   if (number === undefined || time === undefined) return undefined

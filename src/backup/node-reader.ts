@@ -1,4 +1,4 @@
-// Reads the partitions that one node leads: one request after the other, each for all of them.
+// Fetches the partitions that one broker leads, with one request at a time that covers all of them.
 
 import {
   FetchSession,
@@ -17,7 +17,7 @@ import { ErrorCode, errorName, isRetriable } from '../protocol/error-codes.ts'
 import { BadBatchError } from '../records/read.ts'
 
 const RETRY_MS = 200
-/** An election takes less. */
+/** How long fetches may fail before a warning is logged. Longer than an election takes. */
 const FAILING_MS = 10_000
 const STORAGE_HINT = '; if it is tiered, run "chronik tier check"'
 
@@ -30,9 +30,9 @@ export interface Followed {
   /** Set if the host knows, and reports, why the partition can't be read. */
   readonly waitingFor?: string | undefined
   place(leaderEpoch: number): FetchPlace
-  /** A fetch that was sent at this time returned nothing new for the partition. */
+  /** Called when a fetch sent at `askedMs` returned nothing new for the partition. */
   caughtUp(askedMs: number): void
-  /** A fetch failed. Returns for how long all fetches have. */
+  /** Records a failed fetch. Returns how long all fetches have been failing. */
   failed(nowMs: number): number
 }
 
@@ -46,23 +46,29 @@ export class UnreadablePartition extends Error {
 }
 
 export interface ReaderHost<P extends Followed> {
-  /** For messages. */
+  /** Names the job in log messages. */
   readonly job: 'backup' | 'link'
   readonly limits: Parameters<FetchSession['fetch']>[1]
   readonly cluster: Cluster
   readonly quietLog: QuietLog
-  /** `failed` is called with UnreadablePartition when every fetch of a partition has failed for this long. Reading goes on. */
+  /** `failed` is called with UnreadablePartition when every fetch of a partition has failed for this long. Fetching continues. */
   readonly fetchTimeoutMs: number
-  /** Resolves when more may be taken. */
+  /** Backpressure: resolves when the host can accept more data. */
   room(): Promise<void>
-  /** A response without an error code. `askedMs` is -Infinity while the leader's high watermark may be stale. Throws BadBatchError. */
+  /**
+   * Receives a partition's successful fetch result. `askedMs` is when the fetch was sent, or -Infinity while the leader's high
+   * watermark may be stale. Throws BadBatchError.
+   */
   take(partition: P, fetched: FetchedPlace, askedMs: number): void
-  /** The leader's log, which starts at `logStart`, lacks the read position. False: ask again after a metadata refresh. */
+  /**
+   * Called when the fetch offset is outside the leader's log, which starts at `logStart`. Return false to retry after a metadata
+   * refresh.
+   */
   outOfRange(partition: P, leader: { readonly logStart: number; readonly epoch: number }): boolean
   unauthorized(topic: string): void
-  /** The node does not lead them, or nobody knows. */
+  /** Called when the node no longer leads these partitions, or their leader is unknown. */
   lost(partitions: readonly P[]): void
-  /** What no other try changes. */
+  /** Called with an error that no retry can fix. */
   failed(error: unknown): void
 }
 
@@ -70,8 +76,8 @@ interface Led<P> {
   readonly partition: P
   readonly epoch: number
   /**
-   * A new leader may not know yet how much was acknowledged under the one before. Until it says that it does, what it has is not taken
-   * for everything.
+   * False until the leader has answered ListOffsets. A new leader's high watermark may be below what its predecessor acknowledged, so
+   * until then reaching it does not count as being caught up.
    */
   isSure: boolean
 }
@@ -81,7 +87,7 @@ export class NodeReader<P extends Followed> {
   readonly #node: NodeInfo
   readonly #led = new Map<string, Led<P>>()
   readonly #places = new Map<string, FetchPlace>()
-  /** Since the last fetch, so the session still has them. */
+  /** Partitions dropped since the last fetch, which the fetch session therefore still contains. */
   readonly #dropped = new Map<string, P>()
   #lane: RequestLane
   #session: FetchSession
@@ -117,7 +123,7 @@ export class NodeReader<P extends Followed> {
     this.#places.delete(key)
   }
 
-  /** What it leads is to be read elsewhere. */
+  /** Stops fetching, and hands the partitions back to the host to be reassigned. */
   close(): void {
     this.#isClosed = true
     this.#host.cluster.closeLane(this.#lane)
@@ -141,7 +147,7 @@ export class NodeReader<P extends Followed> {
     this.#isRunning = false
   }
 
-  /** Others may lead what this node led, and its connection may hang. */
+  /** Reconnects and hands all partitions back, because leadership may have moved and the connection may be hung. */
   #giveUp(): void {
     const { cluster } = this.#host
     cluster.closeLane(this.#lane)
@@ -155,7 +161,7 @@ export class NodeReader<P extends Followed> {
     if (led.length > 0) this.#host.lost(led.map(({ partition }) => partition))
   }
 
-  /** Everything once. Where others lead meanwhile, it fails, however long the node says nothing. */
+  /** Runs one fetch round over all partitions. Fails as soon as leadership has moved, even if the node never responds. */
   async #turn(): Promise<void> {
     const { promise: moved, reject } = Promise.withResolvers<never>()
     moved.catch(() => undefined)
@@ -165,7 +171,7 @@ export class NodeReader<P extends Followed> {
       answerMs: this.#host.limits.fetchWaitMs,
     })
     const unlessMoved: Answered = (answer) => {
-      // It may come when nobody waits for it any more.
+      // The response may reject after the race is over.
       answer.catch(() => undefined)
       return Promise.race([answer, moved])
     }
@@ -179,7 +185,7 @@ export class NodeReader<P extends Followed> {
     }
   }
 
-  /** Those without an answer are left out: a fetch tells why. */
+  /** Sends ListOffsets. Partitions that return an error are left out, because the next fetch reports the cause. */
   async #ask(wanted: readonly Led<P>[], timestamp: number, answered: Answered): Promise<Map<Led<P>, number>> {
     if (wanted.length === 0) return new Map()
     const byName = new Map(wanted.map((led) => [led.partition.name, led]))
@@ -192,7 +198,7 @@ export class NodeReader<P extends Followed> {
     return found
   }
 
-  /** Returns those whose next offset the log does not have. */
+  /** Fetches once. Returns the partitions whose fetch offset is out of range. */
   async #fetch(answered: Answered): Promise<readonly Led<P>[]> {
     this.#renewSessionIfReplaced()
     const askedMs = this.#host.cluster.env.clock.monotonicMs()
@@ -225,7 +231,7 @@ export class NodeReader<P extends Followed> {
     if (isReplaced) this.#session = new FetchSession(this.#host.cluster, { node: this.#node, lane: this.#lane })
   }
 
-  /** False: a batch was corrupt. */
+  /** Returns false if a batch was corrupt. */
   #take(led: Led<P>, fetched: FetchedPlace, askedMs: number): boolean {
     const { partition, isSure } = led
     try {
@@ -242,7 +248,7 @@ export class NodeReader<P extends Followed> {
     return true
   }
 
-  /** The host may have dropped the partition. */
+  /** Updates the fetch position, unless the host has dropped the partition. */
   #updatePlace(led: Led<P>): void {
     const key = placeKey(led.partition)
     if (this.#led.get(key) === led) this.#places.set(key, led.partition.place(led.epoch))
@@ -280,5 +286,5 @@ export class NodeReader<P extends Followed> {
   }
 }
 
-/** Fails where the node leads nothing any more. */
+/** Waits for a response, but rejects once the node no longer leads any of the partitions. */
 type Answered = <T>(answer: Promise<T>) => Promise<T>

@@ -1,6 +1,6 @@
-// The end of each object of a backup: an index of what is before it, and how to find that from the last bytes.
+// The footer of every backup object: an index of the object's contents, and a fixed trailer that locates the index.
 //
-//   … · index (int16 version, fields) · uint32 its bytes · uint32 its CRC-32C · "CHRONIKB"
+//   … · index (int16 version, fields) · uint32 index length · uint32 index CRC-32C · "CHRONIKB"
 
 import { crc32c } from '../base/crc32c.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
@@ -9,10 +9,10 @@ import { decodeVersioned, type MessageFormat, peekVersion } from '../protocol/me
 
 const MAGIC = new TextEncoder().encode('CHRONIKB')
 const END_BYTES = 16
-/** Read at first: the index of a small chunk is in there. */
+/** The size of the first read from the end of an object, enough for the index of a small chunk. */
 const READ_FIRST_BYTES = 64 * 1024
 
-/** What follows the index. */
+/** Builds the trailer that follows the index. */
 export function objectEnd(index: Uint8Array): Uint8Array {
   const end = new Uint8Array(END_BYTES)
   const view = new DataView(end.buffer)
@@ -22,7 +22,7 @@ export function objectEnd(index: Uint8Array): Uint8Array {
   return end
 }
 
-/** The index of an object of this size. Throws ObjectStoreError. */
+/** Reads the index from the end of an object that is `bytes` long. Throws ObjectStoreError. */
 export async function readIndex(
   store: Pick<ObjectStore, 'get'>,
   { name, bytes }: { readonly name: string; readonly bytes: number },
@@ -35,7 +35,7 @@ export async function readIndex(
   return indexIn(Buffer.concat([first, last]), name)
 }
 
-/** Of the last bytes of an object, which hold all of it. */
+/** Extracts and checks the index. `last` is the tail of the object and must contain the whole index. */
 export function indexIn(last: Uint8Array, name: string): Uint8Array {
   const end = last.length - END_BYTES
   const begin = end - indexBytes(last, name)
@@ -53,7 +53,7 @@ function indexBytes(last: Uint8Array, name: string): number {
 
 const viewOf = (bytes: Uint8Array, at: number): DataView => new DataView(bytes.buffer, bytes.byteOffset + at)
 
-/** Of what an object holds; its bytes were checked. Throws ObjectStoreError. */
+/** Decodes a part of an object whose checksum has been verified. Throws ObjectStoreError. */
 export function decodePart<Value>(format: MessageFormat<Value, never>, bytes: Uint8Array, name: string): Value {
   if (bytes.length >= 2 && peekVersion(bytes) > format.maxVersion) {
     throw new ObjectStoreError(

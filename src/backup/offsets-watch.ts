@@ -9,28 +9,28 @@ import { type EncodedOffsets, encodeOffsets } from './cluster-state.ts'
 import { Condition } from '../env/condition.ts'
 
 const OFFSETS_MS = 5_000
-/** What groups have committed is written whole, so where that is much, it is written seldom: this many bytes a second. */
+/** The offsets are always written in full, so large sets are polled less often to stay within this byte rate. */
 const OFFSETS_BYTES_PER_S = 50_000
 const RETRY_MS = 500
-/** An election takes less. */
+/** How long reads may fail before that is reported as a problem. Longer than an election takes. */
 const FAILING_MS = 10_000
 
 export interface OffsetsWatchOptions {
   readonly cluster: Cluster
   readonly quietLog: QuietLog
-  /** By topic name. */
+  /** Returns the topic ids by topic name. */
   topicIds(): ReadonlyMap<string, string>
   take(offsets: EncodedOffsets): void
-  /** A bug. */
+  /** Called with an unexpected error, which indicates a bug. */
   failed(error: unknown): void
 }
 
 export class OffsetsWatch {
   readonly #options: OffsetsWatchOptions
   readonly #closing = new Condition()
-  /** Of the last reading, which lacks them. */
+  /** The groups that the last read left out because it was not authorized to read them. */
   #unauthorized: readonly string[] = []
-  /** While every reading fails; `sinceMs` is monotonic. */
+  /** Set while every read fails. `sinceMs` is monotonic. */
   #failure: (BackupProblem & { readonly sinceMs: number }) | undefined
   #isClosed = false
 
@@ -38,13 +38,13 @@ export class OffsetsWatch {
     this.#options = options
   }
 
-  /** For how long every reading has failed. */
+  /** How long every read has been failing. */
   get failingMs(): number {
     const nowMs = this.#options.cluster.env.clock.monotonicMs()
     return nowMs - (this.#failure?.sinceMs ?? nowMs)
   }
 
-  /** No reading can be expected until an operator acts. */
+  /** True if reads will keep failing until an operator acts. */
   get isRefused(): boolean {
     return this.#failure?.isLasting === true
   }
@@ -71,7 +71,7 @@ export class OffsetsWatch {
     this.#closing.wake()
   }
 
-  /** Returns the pause before the next reading, as `#failed` does. */
+  /** Reads all offsets once. Returns the delay before the next read in ms, as `#failed` does. */
   async #read(): Promise<number> {
     const topicIds = this.#options.topicIds()
     const unauthorized: string[] = []

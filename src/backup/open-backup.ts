@@ -1,4 +1,4 @@
-// A backup as of one moment, for whoever reads it: what the cluster was, and where the records of each partition lie.
+// A read-only view of a backup as of one point in time: the cluster's state, and where each partition's records are stored.
 
 import { crc32c } from '../base/crc32c.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'
@@ -19,7 +19,7 @@ type Reading = Pick<ObjectStore, 'get' | 'list'>
 /** How many versions of the metadata a search for deleted topics reads, at one request each. */
 const METADATA_SEARCHED_MAX = 500
 
-/** Records that lie one after the other in an object. */
+/** A contiguous run of record batches in one backup object. */
 export interface PlacedPiece extends Pick<
   RecordPiece,
   'from' | 'to' | 'at' | 'bytes' | 'crc' | 'maxTimestampMs' | 'isTransactional'
@@ -35,11 +35,11 @@ export interface PartitionPieces {
   /** The first offset that is not in the backup. */
   readonly next: number
   /**
-   * Whole batches, in their order. The first may begin below the log start; where `to` is below the end of its batches, what is there from
-   * `to` on was lost, and the next piece has what took its place.
+   * Runs of complete batches, in offset order. The first may start below the log start offset. If a piece's `to` is below the end of
+   * its batches, the cluster lost the records from `to` on, and the next piece has their replacements.
    */
   readonly pieces: readonly PlacedPiece[]
-  /** The partition as it was before each time that the cluster lost records which had been copied, oldest first. */
+  /** The partition's end before each time the cluster lost records that were already backed up, oldest first. */
   readonly beforeLosses: readonly BeforeLoss[]
 }
 
@@ -53,7 +53,7 @@ export interface BeforeLoss {
 export interface WhichBackup {
   readonly backup: string
   readonly atMs?: number | undefined
-  /** The id of one base; undefined: the newest that is complete. */
+  /** The id of one base. Undefined selects the newest complete base. */
   readonly copy?: string | undefined
 }
 
@@ -66,7 +66,7 @@ export class OpenBackup {
     this.#tail = tail
   }
 
-  /** The newest that is complete, as of a time. Undefined: there is none. Throws ObjectStoreError. */
+  /** Opens the newest base that was complete at `atMs`. Returns undefined if there is none. Throws ObjectStoreError. */
   static async open(store: Reading, { backup, atMs, copy }: WhichBackup): Promise<OpenBackup | undefined> {
     for (const folder of (await listBases(store, backup)).toReversed()) {
       if (copy !== undefined && idOfBase(folder) !== copy) continue
@@ -76,12 +76,12 @@ export class OpenBackup {
     return undefined
   }
 
-  /** The id of its base. */
+  /** The id of the opened base. */
   get copy(): string {
     return idOfBase(this.#tail.folder)
   }
 
-  /** Where its chunks are in the store. */
+  /** The store folder that holds the base's chunks. */
   get chunkFolder(): string {
     return chunkFolder(this.#tail.folder)
   }
@@ -90,17 +90,17 @@ export class OpenBackup {
     return this.#tail.head.index.clusterId
   }
 
-  /** Nothing in it is newer. */
+  /** When the last chunk was written. Nothing in this view is newer. */
   get atMs(): number {
     return this.#tail.head.index.writtenMs
   }
 
-  /** Everything that was acknowledged before is in it. */
+  /** Every record acknowledged before this time is in this view. */
   get upToMs(): number {
     return this.#tail.head.index.upToMs
   }
 
-  /** Undefined: they were not recorded. */
+  /** The brokers' topic defaults, or undefined if they were not recorded. */
   get topicDefaults(): TopicDefaults | undefined {
     const { topicDefaults } = this.#tail.head.index
     return topicDefaults === null ? undefined : new Map(topicDefaults.map(({ name, value }) => [name, value]))
@@ -110,7 +110,10 @@ export class OpenBackup {
     return this.#tail.head.index.secrets !== null
   }
 
-  /** With what is secret where there is a sealer. Throws WrongKey, and Failure where a later version of Chronik wrote it. */
+  /**
+   * Returns the cluster metadata, including secrets if `sealer` is given. Throws WrongKey, or Failure if a later version of Chronik
+   * wrote it.
+   */
   async metadata(sealer?: Sealer): Promise<MetadataState> {
     const { metadata, secrets } = this.#tail.head.index
     if (metadata === null) throw damaged(this.#tail.folder)
@@ -122,8 +125,8 @@ export class OpenBackup {
   }
 
   /**
-   * For each of these topics, the last time as of which this copy is complete and has it. Topics that its recent metadata never had are
-   * left out. Throws ObjectStoreError.
+   * For each topic, returns the last time at which this copy was complete and contained it. Topics that are not in its recent
+   * metadata are left out. Throws ObjectStoreError.
    */
   async lastTimesWith(topics: readonly string[]): Promise<ReadonlyMap<string, number>> {
     const times = new Map<string, number>()
@@ -137,7 +140,7 @@ export class OpenBackup {
     return times
   }
 
-  /** Undefined if its recent metadata never had the topic. Throws ObjectStoreError. */
+  /** Returns undefined if the topic is not in this copy's recent metadata. Throws ObjectStoreError. */
   async nameOfTopic(topicId: string): Promise<string | undefined> {
     for await (const { state } of this.#recentMetadata()) {
       const topic = state.topicsById.get(topicId)
@@ -153,9 +156,9 @@ export class OpenBackup {
     return ids
   }
 
-  /** The last versions, newest first, each with the last time as of which this copy is complete and has it. */
+  /** Yields the recent metadata versions, newest first, each with the last time at which it was current in a complete copy. */
   async *#recentMetadata(): AsyncGenerator<{ state: MetadataState; lastMs: number }> {
-    // By the chunk that stores the version; later chunks refer to it until the metadata changes.
+    // Keyed by the chunk that stores the version. Later chunks refer to it until the metadata changes.
     const versions = new Map<string, { readonly place: PartPlace; readonly lastMs: number }>()
     for await (const { index } of this.chunks()) {
       const { metadata: place, upToMs, writtenMs: lastMs } = index
@@ -173,14 +176,14 @@ export class OpenBackup {
     yield* offsetsIn(await this.#part(offsets), this.#nameOf(offsets.chunk))
   }
 
-  /** All that it is made of, in the order in which it was written. */
+  /** Yields all chunks in write order. */
   async *chunks(): AsyncGenerator<KnownChunk & { readonly object: string }> {
     for await (const chunk of allChunks(this.#store, this.#tail)) {
       yield { ...chunk, object: this.#nameOf(chunk.word) }
     }
   }
 
-  /** By `placeKey`, those of these topics that ever had records or a log start. */
+  /** Returns the pieces of each partition of these topics that ever had records or a log start offset, by `placeKey`. */
   async pieces(topicIds: ReadonlySet<string> | 'all'): Promise<ReadonlyMap<string, PartitionPieces>> {
     const found = new Map<string, Gathered>()
     let previousMs = -1
@@ -222,7 +225,7 @@ class Gathered {
   /** `previousMs`: when the chunk before this one was written. Throws ObjectStoreError. */
   add(added: RecordPiece, object: string, previousMs: number): void {
     const { from, to, at, bytes, crc, maxTimestampMs, isTransactional, logStart, missed } = added
-    // A restore would turn such a gap into empty batches without a word.
+    // A restore would silently turn such a gap into empty batches.
     if (from > Math.max(this.#next + missed, logStart)) {
       const gap = `offsets ${this.#next} to ${from - 1} of ${this.#topicId}-${this.#partition}`
       throw new ObjectStoreError('corrupt', `${object}: ${gap} are missing`)
@@ -250,7 +253,7 @@ class Gathered {
   }
 }
 
-/** Throws ObjectStoreError. */
+/** Reads a byte range and verifies its CRC. Throws ObjectStoreError. */
 export async function readChecked(
   store: Pick<ObjectStore, 'get'>,
   { object, at, bytes, crc }: Pick<PlacedPiece, 'object' | 'at' | 'bytes' | 'crc'>,
@@ -260,7 +263,7 @@ export async function readChecked(
   return read
 }
 
-/** Of any length. Throws ObjectStoreError, also where the object is shorter. */
+/** Reads a range of any length, in several requests if needed. Throws ObjectStoreError, also if the object is too short. */
 export async function readRange(
   store: Pick<ObjectStore, 'get'>,
   name: string,

@@ -4,10 +4,10 @@ import { getOrInsert } from '../base/get-or-insert.ts'
 import { batchesIn, isControlAt, isTransactionalAt, producerIdAt } from '../records/batch-header.ts'
 
 export class OpenTransactions {
-  /** Producer ids, by `placeKey`. */
+  /** The ids of producers with an open transaction, by `placeKey`. */
   readonly #open = new Map<string, Set<number>>()
 
-  /** The partition's next batches. */
+  /** Scans the partition's next batches, which must be passed in offset order. */
   add(partition: string, batches: Uint8Array): void {
     for (const at of batchesIn(batches)) {
       if (!isTransactionalAt(batches, at)) continue
@@ -17,7 +17,7 @@ export class OpenTransactions {
     }
   }
 
-  /** The partition's earlier batches will not be restored. */
+  /** Forgets the partition's open transactions, because its earlier batches will not be restored. */
   forget(partition: string): void {
     this.#open.delete(partition)
   }

@@ -1,4 +1,4 @@
-// How far a backup is in each partition.
+// The backup's position in each partition.
 
 import { getOrInsert } from '../base/get-or-insert.ts'
 import type { ChainTail } from './chain.ts'
@@ -7,7 +7,7 @@ import type { ChunkIndex, BackupPage } from './chunk-index.ts'
 export interface PositionIn {
   /** The first offset that is not in the backup. */
   readonly next: number
-  /** Of what is before it; -1: there is nothing, or nobody knows. */
+  /** The leader epoch of the last batch before `next`, or -1 if there is none or it is unknown. */
   readonly lastEpoch: number
   readonly logStart: number
 }
@@ -16,7 +16,7 @@ export class Positions {
   /** By topic id, then by partition. */
   readonly #topics = new Map<string, Map<number, PositionIn>>()
 
-  /** After all that a chain holds. */
+  /** Returns the positions at the head of a chain. */
   static after(tail: ChainTail | undefined): Positions {
     const positions = new Positions()
     for (const { topicId, partitions } of tail?.page?.positions ?? []) {
@@ -47,7 +47,7 @@ export class Positions {
     }))
   }
 
-  /** Of topics that are no more. */
+  /** Forgets the positions of all other topics, which have been deleted. */
   keepOnly(topicIds: ReadonlySet<string>): void {
     for (const topicId of this.#topics.keys()) {
       if (!topicIds.has(topicId)) this.#topics.delete(topicId)

@@ -1,4 +1,4 @@
-// An old base is deleted only where newer ones provably replace it.
+// An old base is deleted only if newer bases provably replace it.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -13,16 +13,16 @@ import { MemoryStore } from './testing/memory-store.ts'
 import { openWriter, pieceOf, TOPIC_ID, writeChunk } from './testing/written-backup.ts'
 
 interface Base {
-  /** One chunk for each. */
+  /** Each piece is written as its own chunk. */
   readonly pieces: readonly TakenPiece[]
   readonly clusterId?: string
   readonly hasTopic?: boolean
-  /** Beside the topic of `pieces`, it has one with records. */
+  /** True if the base has a second topic with records, besides the topic of `pieces`. */
   readonly hasOther?: boolean
   readonly deletedTopics?: readonly string[]
   readonly upToMs?: number
   readonly secrets?: Uint8Array
-  /** Applied to its first chunk. */
+  /** The damage applied to the base's first chunk. */
   readonly harm?: 'flip' | 'remove'
 }
 
@@ -73,7 +73,7 @@ async function pruned(bases: readonly Base[], keep = 1, isEnding = () => false) 
 const OLD: Base = { pieces: [pieceOf(0, 5), pieceOf(5, 9)] }
 const LATER: Base = { pieces: [...OLD.pieces, pieceOf(9, 12)] }
 
-test('bases that newer ones continue are deleted, also incomplete ones and after retention', async () => {
+test('bases that newer ones continue are deleted, including incomplete bases and after retention', async () => {
   const begun = { pieces: [pieceOf(0, 5)], upToMs: -1 }
   assert.deepEqual(await pruned([begun, OLD, LATER, LATER], 2), { left: [2, 3], reasons: '' })
   const trimmed = { pieces: [pieceOf(20, 25, { logStart: 20 })] }
@@ -81,7 +81,7 @@ test('bases that newer ones continue are deleted, also incomplete ones and after
   assert.deepEqual((await pruned([OLD, LATER], 1, () => true)).left, [0, 1])
 })
 
-test('a topic that the cluster reported as deleted holds no base, whichever base has the report', async () => {
+test('a topic reported as deleted does not keep an old base alive, whichever base has the report', async () => {
   const told = { ...LATER, deletedTopics: [OTHER_ID] }
   const bases = [{ ...OLD, hasOther: true }, told, LATER]
   assert.deepEqual(await pruned(bases), { left: [2], reasons: '' })
@@ -128,13 +128,13 @@ test('a process notices that its base was deleted', async () => {
   await assert.rejects(writeChunk(writer, [pieceOf(5, 9)]), /was deleted while this process wrote/)
 })
 
-test('offsets that a base lacks without explanation are damage, not a gap to fill', async () => {
+test('offsets missing from a base without explanation count as damage, not as a gap to fill', async () => {
   const store = await storeWith([{ pieces: [pieceOf(0, 5), pieceOf(7, 9)] }])
   const backup = await OpenBackup.open(store, { backup: 'test' })
   await assert.rejects(backup!.pieces('all'), /offsets 5 to 6 .* are missing/)
 })
 
-test('a base that does not replace an old one is not read back for it', async () => {
+test('a base that does not replace an old one is not verified on its behalf', async () => {
   const store = await storeWith([OLD, { pieces: [pieceOf(0, 5)], harm: 'flip' }])
   const options = { store, name: 'test', keep: 1, isEnding: () => false }
   const { held } = await new Pruner({ ...options, persist: (run) => run() }).prune()

@@ -1,5 +1,5 @@
-// Deletes old bases of a backup (`--keep`). A base is deleted only on proof: `keep` newer bases are complete, were read back without a
-// fault just now, and each replaces it (`base-contents.ts`).
+// Deletes old bases of a backup (`--keep`). A base is deleted only if `keep` newer bases are complete, have just been read back
+// without errors, and each replace it (`base-contents.ts`).
 
 import { assert } from '../base/assert.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
@@ -16,17 +16,17 @@ export interface PrunerOptions {
   readonly keep: number
   /** Retries while the store is unavailable. */
   readonly persist: <T>(action: () => Promise<T>) => Promise<T>
-  /** Reading whole bases takes long: pruning stops when this is true. */
+  /** Pruning stops when this returns true, because reading whole bases takes a long time. */
   readonly isEnding: () => boolean
 }
 
 export interface Pruned {
-  /** Ids of bases. */
+  /** The ids of the deleted bases. */
   readonly deleted: readonly string[]
   readonly held: readonly { readonly copy: string; readonly reason: string }[]
 }
 
-/** `empty`: not one chunk was written. */
+/** The result of opening a base. `empty` means that no chunk was written. */
 type Found = BaseContents | 'empty' | { readonly damage: string }
 
 class PruningEnded extends Error {}
@@ -34,9 +34,9 @@ class PruningEnded extends Error {}
 export class Pruner {
   readonly #options: PrunerOptions
   readonly #reading: Pick<ObjectStore, 'get' | 'list'>
-  /** The first problem of each base that was read back; null: it has none. */
+  /** The first problem found in each base that was read back, or null if it is intact. */
   readonly #problems = new Map<BaseContents, string | null>()
-  /** Topic ids, from every base that was opened so far: the one being judged and all newer ones. */
+  /** The ids of deleted topics, collected from the base being judged and all newer ones. */
   readonly #deletedTopics = new Set<string>()
 
   constructor(options: PrunerOptions) {
@@ -80,7 +80,7 @@ export class Pruner {
     return { deleted, held }
   }
 
-  /** Undefined: enough of the `newer` bases replace the old one. */
+  /** Returns why `old` must be kept, or undefined if enough of the `newer` bases replace it. */
   async reasonToHold(old: Found, newer: readonly BaseContents[]): Promise<string | undefined> {
     if (old === 'empty') return undefined
     if (!(old instanceof BaseContents)) return `this copy can't be compared with the newer copies: ${old.damage}`
@@ -98,7 +98,7 @@ export class Pruner {
   async #objection(old: BaseContents, newer: BaseContents): Promise<string | undefined> {
     const { backup } = newer
     assert(backup.upToMs >= 0 && backup.copy > old.backup.copy, 'only a complete, newer base counts')
-    // First, since it costs a few requests, and reading a base back costs all its bytes.
+    // Compare first, because that costs a few requests while verifying a base reads all its bytes.
     let damage: string | undefined
     try {
       const objection = await old.objectionTo(newer, this.#deletedTopics)

@@ -11,7 +11,7 @@ export class StoreRetrier {
   readonly #env: Pick<Env, 'timers' | 'random' | 'log' | 'clock'>
   readonly #quietLog: QuietLog
   readonly #onFailure: () => void
-  /** Settings that never worked are for a person to mend. */
+  /** True after the first success. A refusal before that means wrong settings, which an operator must fix. */
   #hasWorked = false
   #deadline: Deadline | undefined
 
@@ -21,12 +21,12 @@ export class StoreRetrier {
     this.#onFailure = onFailure
   }
 
-  /** From now on the store is waited for so long and no longer. */
+  /** Sets a deadline: retries stop `withinMs` from now. */
   hurry(withinMs: number): void {
     this.#deadline = new Deadline(this.#env.clock, withinMs)
   }
 
-  /** Does it again until it succeeds. Throws what no other try changes, and ObjectStoreError where there is a hurry. */
+  /** Retries `action` until it succeeds. Throws non-retriable errors, and ObjectStoreError once the deadline has passed. */
   readonly persist = async <T>(action: () => Promise<T>): Promise<T> => {
     const backoff = { firstMs: 200, maxMs: 10_000, jitter: narrowJitter(this.#env.random) }
     const delay = (failures: number): number =>
@@ -47,7 +47,7 @@ export class StoreRetrier {
 
   #mayPass(error: unknown): error is ObjectStoreError {
     if (!(error instanceof ObjectStoreError)) return false
-    // Keys that are renewed, or rights that somebody takes away for a while.
+    // A refusal after a success may be temporary: credentials are rotated, or a permission is briefly revoked.
     return error.code === 'unavailable' || (error.code === 'refused' && this.#hasWorked)
   }
 }

@@ -17,7 +17,7 @@ export type TopicDefaults = ReadonlyMap<string, string>
 type Choice = (a: string, b: string) => string
 
 const larger: Choice = (a, b) => (compareLongs(a, b) >= 0 ? a : b)
-/** A negative value means no limit. */
+/** Picks the longer retention. A negative value means no limit. */
 const longer: Choice = (a, b) => (Number(a) < 0 ? a : Number(b) < 0 ? b : larger(a, b))
 const first: Choice = (a) => a
 const common: Choice = (a, b) =>
@@ -31,7 +31,7 @@ export const policiesOf = (text: string): string[] =>
     .map((policy) => policy.trim())
     .filter((policy) => policy !== '')
 
-/** For nodes that disagree: the value that loses the least. */
+/** When nodes disagree on a default, these functions pick the value that loses the least data. */
 const SAFER = {
   'cleanup.policy': common,
   'retention.ms': longer,
@@ -51,12 +51,12 @@ const SAFER = {
 export type KeptConfig = keyof typeof SAFER
 export const KEPT_CONFIGS = Object.keys(SAFER) as readonly KeptConfig[]
 
-/** The broker configs that supply their defaults. */
+/** The names of the broker configs that supply the defaults of `KEPT_CONFIGS`. */
 export const KEPT_SYNONYMS: readonly string[] = KEPT_CONFIGS.flatMap((name) =>
   topicConfigs[name].synonyms.map((synonym) => synonym.name),
 )
 
-/** Only those that these broker configs set; with `builtIn`, all. */
+/** Returns the topic defaults that these broker configs set. With `builtIn`, also includes the built-in defaults. */
 export function defaultsFrom(broker: ReadonlyMap<string, string>, builtIn: boolean): TopicDefaults {
   return new Map(
     describeTopicConfigs({ staticBroker: broker }, KEPT_CONFIGS)
@@ -81,7 +81,7 @@ export async function readTopicDefaults(cluster: Cluster, node: NodeInfo): Promi
   return defaultsFrom(new Map(set), true)
 }
 
-/** Of at least one node. */
+/** Merges the defaults of one or more nodes, picking the value that loses the least data. */
 export function safestDefaults(ofNodes: readonly TopicDefaults[]): TopicDefaults {
   return new Map(KEPT_CONFIGS.map((name) => [name, ofNodes.map((one) => one.get(name)!).reduce(SAFER[name])]))
 }

@@ -1,4 +1,4 @@
-// Reads all of a backup back: whether every byte is what was written, and whether any offset is missing between what it holds.
+// Verifies a backup by reading all of it back: every byte must match its checksum, and no offsets may be missing.
 
 import { crc32c } from '../base/crc32c.ts'
 import { placeKey } from '../client/consumer/fetch-session.ts'
@@ -11,7 +11,7 @@ import { type OpenBackup, readRange } from './open-backup.ts'
 import { OpenTransactions } from './open-transactions.ts'
 import { Positions } from './positions.ts'
 
-/** What is read at once. */
+/** Limits on the chunks and bytes that are read concurrently. */
 const CHUNKS_AT_ONCE = 8
 const BYTES_AT_ONCE = 64 * 1024 * 1024
 
@@ -21,21 +21,21 @@ export interface Verified {
   readonly partitions: number
   readonly topics: number
   readonly groups: number
-  /** Undefined: there are some, and no key was given, or there are none. */
+  /** The number of users. Undefined if the backup has no credentials or no key was given. */
   readonly users: number | undefined
-  /** The key does not decrypt the credentials. That is among the problems, but it is no damage. */
+  /** True if the key does not decrypt the credentials. This is listed in `problems`, but is not damage. */
   readonly isWrongKey: boolean
   /** Offsets that were deleted in the cluster before the backup had read them. */
   readonly missed: number
   /** Transactions that have records but no marker in some partition: a restore aborts them there. */
   readonly openTransactions: number
-  /** What is not as it was written, for a person. */
+  /** Human-readable descriptions of everything that is corrupt or missing. */
   readonly problems: readonly string[]
 }
 
 type NamedChunk = KnownChunk & { readonly object: string }
 
-/** Throws ObjectStoreError where the store does not answer, or its lists make no backup. */
+/** Throws ObjectStoreError if the store is unavailable, or the objects it lists do not form a backup. */
 export async function verifyBackup(
   store: Pick<ObjectStore, 'get'>,
   backup: OpenBackup,
@@ -79,7 +79,7 @@ class ChunkCheck {
     return this.#partitions.size
   }
 
-  /** `content` undefined: it could not be read. */
+  /** `content` is undefined if the chunk could not be read. */
   add({ object, index }: NamedChunk, content: Uint8Array | undefined): void {
     this.chunks += 1
     for (const { topicId, pieces } of index.topics) {
@@ -91,7 +91,7 @@ class ChunkCheck {
         const batches = content?.subarray(at, at + bytes)
         const isWhole = batches === undefined || crc32c(batches) === crc
         if (!isWhole) this.#problems.push(`${object}: ${offsetsOf(topicId, piece)} are damaged`)
-        // The first piece begins with the log. One that begins before the end of the last one takes its place.
+        // The first piece starts at the log start. A piece that starts before the previous one's end replaces the overlap.
         const known = this.#positions.of(topicId, partition)?.next
         const expected = known ?? Math.min(from, logStart)
         if (from > expected + missed) {
@@ -140,7 +140,7 @@ async function stateOf(backup: OpenBackup, sealer: Sealer | undefined, problems:
       partitions.map(({ index: partition }) => placeKey({ topicId, partition })),
     )
     for await (const _ of backup.committedOffsets()) groups += 1
-    // Last, so that a wrong key leaves nothing else unchecked.
+    // Decrypt last, so that a wrong key leaves nothing else unchecked.
     if (sealer !== undefined && backup.hasSecrets) users = (await backup.metadata(sealer)).users.size
   } catch (error) {
     isWrongKey = error instanceof WrongKey

@@ -1,11 +1,11 @@
-// Assertions that stay on. They guard against programmer errors: a failed one ends the process, since state that broke
-// an invariant must not be persisted or acknowledged.
+// Assertions that stay enabled in production. They guard against programmer errors. A failed assertion ends the process, because
+// state that violates an invariant must not be persisted or acknowledged.
 
 export class AssertionError extends Error {
   override readonly name = 'AssertionError'
 }
 
-/** `message`: a function where the text has to be put together, which only a failure is to cost. */
+/** Throws unless `condition` holds. Pass a function as `message` to build the text only on failure. */
 export function assert(condition: unknown, message: string | (() => string)): asserts condition {
   if (condition) return
   throw new AssertionError(typeof message === 'string' ? message : message())

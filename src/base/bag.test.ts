@@ -11,7 +11,7 @@ function itemsOf<T>(bag: Bag<T>): T[] {
 }
 
 describe('a bag', () => {
-  test('has what was added and not taken out', () => {
+  test('contains the items that were added and not removed', () => {
     const bag = new Bag<string>()
     const [a, b, c] = ['a', 'b', 'c'].map((name) => bag.add(name))
     bag.remove(a!)
@@ -23,7 +23,7 @@ describe('a bag', () => {
     assert.deepEqual(itemsOf(bag), ['d'])
   })
 
-  test('may have an item twice; each is taken out by itself, and once', () => {
+  test('can contain an item twice, and each entry is removed separately and only once', () => {
     const bag = new Bag<string>()
     const first = bag.add('a')
     bag.add('a')
@@ -33,12 +33,12 @@ describe('a bag', () => {
     assert.deepEqual(itemsOf(bag), ['a', 'b'])
   })
 
-  test('leaves nothing for the garbage collector to find alive', () => {
+  test('does not keep removed items alive across minor garbage collections', () => {
     setFlagsFromString('--expose-gc')
     const collect = runInNewContext('gc') as (options?: { readonly type: 'minor' }) => void
     const bag = new Bag<number[]>()
     let last = bag.add([])
-    collect() // the bag and what is in it are old from now on
+    collect() // promotes the bag and its contents to the old generation
     collect()
     const before = getHeapStatistics().used_heap_size
     for (let i = 0; i < 2_000; i++) {
@@ -48,6 +48,6 @@ describe('a bag', () => {
     }
     collect({ type: 'minor' })
     const kept = getHeapStatistics().used_heap_size - before
-    assert.ok(kept < 1e6, `${kept} bytes`) // 3 MB where they come and go in a Set
+    assert.ok(kept < 1e6, `${kept} bytes`) // a Set with the same churn retains 3 MB
   })
 })

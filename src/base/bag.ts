@@ -1,19 +1,19 @@
-// Those who are there at the moment, where many come and go for as long as the process runs.
+// An unordered collection for long-lived sets with high churn, such as delayed fetches.
 //
-// A Set would do, but for the garbage collector: V8 gives a Set a new table after a few additions, and the old one points to it.
-// Once one of them has become old, everything that was ever in a later one survives every collection of young objects, until
-// the next of the whole heap. With 3,000 waiting fetches a second that was most of what a node collected.
+// A Set performs badly here. V8 reallocates a Set's table after a few additions, and the old table points to the new one. Once a
+// table is in the old generation, everything that was ever in a later table survives every minor GC until the next full GC. At 3,000
+// delayed fetches per second, that was most of a node's garbage collection work.
 
 interface Place {
-  /** -1 once it was taken out. */
+  /** The index in the bag's array, or -1 after removal. */
   at: number
 }
 
-/** Where an item is, as `add` returns it, to take it out again. */
+/** The handle that `Bag.add` returns and `Bag.remove` takes. */
 export type Placed<T> = Readonly<Place> & { readonly item: T }
 
 export class Bag<T> {
-  /** Each knows its index: the last one takes the place of one that leaves. */
+  /** Each entry stores its own index, so removal can move the last entry into the gap in constant time. */
   readonly #places: (Place & { readonly item: T })[] = []
 
   get size(): number {
@@ -26,7 +26,7 @@ export class Bag<T> {
     return place
   }
 
-  /** Does nothing where it was taken out before. */
+  /** Does nothing if the item has already been removed. */
   remove(placed: Placed<T>): void {
     const { at } = placed
     const place = this.#places[at]
@@ -39,7 +39,7 @@ export class Bag<T> {
     place.at = -1
   }
 
-  /** None may come or leave meanwhile. */
+  /** `visit` must not add or remove items. */
   forEach(visit: (item: T) => void): void {
     for (const { item } of this.#places) visit(item)
   }

@@ -1,5 +1,5 @@
-// Numbers that must not be mixed up carry a brand. A 64-bit value becomes a safe integer at the codec's edge and is
-// checked there; from then on it is one of these.
+// Branded types for numbers that must not be mixed up. The codec range-checks each 64-bit value and converts it to a safe integer,
+// which the rest of the code handles as one of these types.
 
 declare const brand: unique symbol
 export type Brand<T, Name extends string> = T & { readonly [brand]: Name }
@@ -7,15 +7,15 @@ export type Brand<T, Name extends string> = T & { readonly [brand]: Name }
 /** A Kafka offset in one partition: 0, 1, 2, … */
 export type Offset = Brand<number, 'Offset'>
 /**
- * Where the log of one replica begins on its own disk. It is no `Offset`, which is what messages carry: another replica that took it for
- * the log start would delete what readers may still ask for.
+ * A replica's local log start offset: the first offset on its own disk. The type differs from `Offset`, which messages carry, because
+ * a replica that mistook it for the log start offset would delete records that consumers can still fetch.
  */
 export type LocalStart = Brand<number, 'LocalStart'>
 /** Kafka's leader epoch, which is the Raft term of that partition's group. -1 where Kafka has none. */
 export type LeaderEpoch = Brand<number, 'LeaderEpoch'>
 /** A broker's id (`node.id`). */
 export type NodeId = Brand<number, 'NodeId'>
-/** Names one replicated log on a node: `<topic id>-<partition>`, or the controller's. */
+/** Identifies a replicated log on a node: `<topic id>-<partition>`, or the id of the controller's log. */
 export type LogId = Brand<string, 'LogId'>
 
 export const asOffset = (value: number): Offset => value as Offset

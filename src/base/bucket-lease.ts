@@ -1,5 +1,5 @@
-// The lease on a cluster's folder in the bucket, as the metadata records it (decision 0031). Every renewal is committed before its marker
-// is written to the bucket, so a marker that up-to-date metadata does not know was written by another copy of the cluster.
+// The lease on a cluster's prefix in the object store, as recorded in the metadata (decision 0031). Every renewal is committed before
+// its marker object is written, so a marker that is missing from up-to-date metadata was written by another copy of the cluster.
 
 export interface BucketLease {
   /** Grows with every renewal. */
@@ -10,7 +10,7 @@ export interface BucketLease {
 
 /** A compare-and-set of the lease. */
 export interface BucketLeaseChange {
-  /** The newest id of the lease that it replaces; null where there is no lease yet. */
+  /** The newest id of the lease being replaced, or null if there is no lease yet. */
   readonly replaces: string | null
   readonly generation: number
   readonly id: string

@@ -1,4 +1,4 @@
-// The CRC against known vectors, and both ways of computing it against each other.
+// Tests CRC-32C against known vectors, and the native and table-driven implementations against each other.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -24,7 +24,7 @@ test('gives the known check values (RFC 3720, B.4)', () => {
   assert.equal(crc32c(new Uint8Array(0)), 0)
 })
 
-test('agrees with the definition, natively and by tables, at every length and alignment', () => {
+test('both implementations match the bitwise reference at every length and alignment', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 1200 }), fc.nat(7), (bytes, skip) => {
       const view = bytes.subarray(Math.min(skip, bytes.length))
@@ -35,7 +35,7 @@ test('agrees with the definition, natively and by tables, at every length and al
   )
 })
 
-test('chains: the seed is the CRC of what came before', () => {
+test('a CRC can be continued by passing the CRC of the preceding bytes as the seed', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 900 }), fc.nat(900), (bytes, at) => {
       const head = bytes.subarray(0, at)
@@ -47,7 +47,7 @@ test('chains: the seed is the CRC of what came before', () => {
   )
 })
 
-test('two CRCs joined are that of both', () => {
+test('combining two CRCs gives the CRC of the concatenation', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 900 }), fc.nat(900), (bytes, at) => {
       const [head, tail] = [bytes.subarray(0, at), bytes.subarray(at)]
@@ -56,7 +56,7 @@ test('two CRCs joined are that of both', () => {
     { numRuns: 300 },
   )
   const head = ascii('head')
-  // One size after the other that has the same place among those whose powers are kept.
+  // These sizes collide in the same slot of the power cache.
   for (const bytes of [256, 512, 256, 0, 1024, 512]) {
     const tail = new Uint8Array(bytes).fill(bytes % 251)
     assert.equal(joinedCrc32c(crc32c(head), crc32c(tail), bytes), crc32c(tail, crc32c(head)))

@@ -1,6 +1,6 @@
-// CRC-32C (Castagnoli), the checksum of Kafka's record batches and of every file format of ours. Long inputs go to the
-// native module, short ones to a table-driven loop ("slicing by 8"), which is faster than the call below some 300 bytes
-// and is the fallback where the native module can't be loaded.
+// CRC-32C (Castagnoli), the checksum of Kafka's record batches and of all Chronik file formats. Long inputs use the native module.
+// Short ones use a table-driven loop (slicing-by-8), which beats the native call below about 300 bytes and is also the fallback if
+// the native module cannot be loaded.
 
 import { createRequire } from 'node:module'
 
@@ -30,14 +30,14 @@ export function crc32c(bytes: Uint8Array, seed = 0): number {
 }
 
 /**
- * The CRC of what has the CRC `first`, followed by `bytes` bytes that have the CRC `second`: a multiplication instead of
- * another pass over them.
+ * Returns the CRC of a concatenation from the CRCs of its two parts, like zlib's crc32_combine. `bytes` is the length of the second
+ * part. This costs one multiplication instead of another pass over the data.
  */
 export function joinedCrc32c(first: number, second: number, bytes: number): number {
   return (multiply(powerOf(bytes), first) ^ second) >>> 0
 }
 
-/** x^(8 · bytes). Those of the last sizes are kept: what comes one after the other often has the same size. */
+/** Returns x^(8 · bytes). Recent results are cached, because consecutive inputs often have the same size. */
 function powerOf(bytes: number): number {
   const slot = bytes % POWERS_KEPT
   if (powerBytes[slot] === bytes) return powers[slot]!
@@ -50,7 +50,7 @@ function powerOf(bytes: number): number {
   return power
 }
 
-/** The same, always by tables. */
+/** The table-driven implementation of `crc32c`, which never uses the native module. */
 export function crc32cTable(bytes: Uint8Array, seed = 0): number {
   const t = tables
   const length = bytes.length
@@ -72,11 +72,11 @@ export function crc32cTable(bytes: Uint8Array, seed = 0): number {
   return ~crc >>> 0
 }
 
-/** Polynomials over GF(2), modulo that of the CRC; the highest bit is the coefficient of x^0. */
+/** Multiplies two polynomials over GF(2), modulo the CRC polynomial. The highest bit is the coefficient of x^0. */
 function multiply(a: number, b: number): number {
   let product = 0
   let shifted = b
-  // Without branches: nothing could foretell them.
+  // The loop body is branchless, because its branches would be unpredictable.
   for (let left = a | 0; left !== 0; left <<= 1) {
     product ^= shifted & (left >> 31)
     shifted = (shifted >>> 1) ^ (POLYNOMIAL_REVERSED & -(shifted & 1))
@@ -84,7 +84,7 @@ function multiply(a: number, b: number): number {
   return product
 }
 
-/** x^(2^i): a bit more is x, a byte more x^8. */
+/** Builds the table of x^(2^i). Appending one bit multiplies a CRC by x, and appending one byte by x^8. */
 function buildSquares(): Int32Array {
   const all = new Int32Array(56)
   all[0] = ONE >>> 1
@@ -92,7 +92,7 @@ function buildSquares(): Int32Array {
   return all
 }
 
-/** Eight tables of 256 one after the other: table k advances a byte's contribution by k further zero bytes. */
+/** Builds eight consecutive tables of 256 entries. Table k advances a byte's contribution by k further zero bytes. */
 function buildTables(): Int32Array {
   const all = new Int32Array(8 * 256)
   for (let n = 0; n < 256; n++) {
@@ -110,7 +110,7 @@ function buildTables(): Int32Array {
 function loadNative(): NativeCrc32c | undefined {
   try {
     const loaded: { crc32c: NativeCrc32c } = createRequire(import.meta.url)('@node-rs/crc32')
-    // The check value of the catalogue of CRC algorithms: a module that computes anything else is not used.
+    // Use the native module only if it computes the standard check value from the catalogue of CRC algorithms.
     const check = loaded.crc32c(new TextEncoder().encode('123456789'))
     return check === 0xe3069283 ? loaded.crc32c : undefined
   } catch {

@@ -1,10 +1,10 @@
-// How data directories that follow each other are called.
+// Tests of the ids of replacement data directories.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { generationOf, isSuccessor, successorOf, voterOf } from './directory-id.ts'
 
-test('each directory keeps the id of the first, counts on, and adds its own', () => {
+test('a replacement directory keeps the original id, increments the generation and appends its own id', () => {
   const second = successorOf('first', 'b')
   const third = successorOf(second, 'c')
   assert.deepEqual([second, third], ['first+1.b', 'first+2.c'])
@@ -12,7 +12,7 @@ test('each directory keeps the id of the first, counts on, and adds its own', ()
   assert.deepEqual(['first', second, third].map(generationOf), [0, 1, 2])
 })
 
-test('only the directory that added its id is the successor', () => {
+test('only the directory whose own id is the suffix is the successor', () => {
   assert.ok(isSuccessor('first+1.b', 'b'))
   for (const id of ['first', 'first+1.c', 'first+0.b', 'first+.b', '+1.b', 'a+1.b+2.b', '']) {
     assert.ok(!isSuccessor(id, 'b'), id)

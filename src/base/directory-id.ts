@@ -1,8 +1,8 @@
-// The identity of a data directory (law R6), and how one that takes the place of a lost one is called. The first directory of a
-// node has a random id, by which the groups know the voter for ever. Each that takes its place keeps that id, counts on from the
-// one before, and adds its own: `F5cW…`, then `F5cW…+1.q0Xe…`, then `F5cW…+2.9aLm…`.
+// The id of a data directory (law R6) and of its replacements. A node's first directory has a random id, which permanently identifies
+// the voter in Raft groups. A directory that replaces a lost one keeps that id, increments the generation and appends its own random
+// id: `F5cW…`, then `F5cW…+1.q0Xe…`, then `F5cW…+2.9aLm…`.
 
-/** What groups know the directory by. */
+/** Returns the original directory id, by which Raft groups identify the voter. */
 export function voterOf(directoryId: string): string {
   const at = directoryId.indexOf('+')
   return at < 0 ? directoryId : directoryId.slice(0, at)
@@ -14,7 +14,7 @@ export function generationOf(directoryId: string): number {
   return at < 0 ? 0 : Number.parseInt(directoryId.slice(at + 1), 10)
 }
 
-/** `own`: the random id that the new directory was made with. */
+/** Returns the id of the directory that replaces `lost`. `own` is the random id that the new directory was created with. */
 export function successorOf(lost: string, own: string): string {
   return `${voterOf(lost)}+${generationOf(lost) + 1}.${own}`
 }

@@ -27,12 +27,12 @@ test('an epoch start must follow the last one', () => {
   )
 })
 
-test('the last epoch of an empty table is none', () => {
+test('the last epoch of an empty table is -1', () => {
   assert.equal(new EpochTable().last, NO_EPOCH)
   assert.equal(tableOf([4, 0]).last, 4)
 })
 
-test('truncation goes by epoch: starts at the same offset stay when their epoch does (law R1)', () => {
+test('truncation is by epoch, so epoch starts at the truncation offset stay if their epoch does (law R1)', () => {
   const table = tableOf([1, 0], [2, 10], [3, 10], [5, 20])
   table.truncate(at(3, 10))
   assert.deepEqual(pairsOf(table), [
@@ -49,7 +49,7 @@ test('truncation goes by epoch: starts at the same offset stay when their epoch 
   assert.deepEqual(pairsOf(table), [[1, 0]])
 })
 
-test('advancing the log start keeps the epoch in force there', () => {
+test('advancing the log start offset keeps the epoch that contains it', () => {
   const table = tableOf([1, 0], [2, 10], [3, 10], [5, 20])
   table.advanceLogStart(asOffset(9))
   assert.deepEqual(pairsOf(table), [
@@ -78,7 +78,7 @@ test('advancing the log start keeps the epoch in force there', () => {
   assert.deepEqual(pairsOf(table), [[5, 20]])
 })
 
-test('a log holds a position when its epoch has it, borders included', () => {
+test('a log holds a position if the offset is within its epoch, bounds included', () => {
   const table = tableOf([1, 0], [3, 10], [4, 10])
   const end = asOffset(15)
   for (const [epoch, offset, held] of [
@@ -97,7 +97,7 @@ test('a log holds a position when its epoch has it, borders included', () => {
   }
 })
 
-test('the end of an epoch is that of the largest known one not above it (KIP-320)', () => {
+test('the end offset for an epoch is that of the largest known epoch not above it (KIP-320)', () => {
   const table = tableOf([1, 0], [3, 10], [4, 12])
   const end = asOffset(20)
   const endOf = (epoch: number): Pair | undefined => {
@@ -112,7 +112,7 @@ test('the end of an epoch is that of the largest known one not above it (KIP-320
   assert.equal(endOf(5), undefined)
 })
 
-test('an epoch below every known one cuts nobody off who read it, nor does epoch 0, which is Kafka’s', () => {
+test("neither an epoch below all known ones nor Kafka's epoch 0 makes a consumer detect truncation", () => {
   const end = asOffset(40)
   const table = tableOf([3, 10], [4, 12])
   assert.deepEqual(table.endOf(asLeaderEpoch(2), end), { epoch: 2, end: 10 })
@@ -123,7 +123,7 @@ test('an epoch below every known one cuts nobody off who read it, nor does epoch
 
 const history = fc.array(fc.tuple(fc.integer({ min: 1, max: 3 }), fc.nat(3)), { maxLength: 12 })
 
-test('the epoch at an offset is the one whose data it is', () => {
+test('the epoch at an offset is the epoch that wrote that record', () => {
   fc.assert(
     fc.property(history, (steps) => {
       const table = new EpochTable()
@@ -142,7 +142,7 @@ test('the epoch at an offset is the one whose data it is', () => {
   )
 })
 
-test('what a truncation leaves holds the position, and nothing above it', () => {
+test('a truncated log holds the truncation position and nothing above it', () => {
   fc.assert(
     fc.property(history, fc.nat(20), fc.nat(40), (steps, pick, offsetPick) => {
       const table = new EpochTable()

@@ -1,6 +1,6 @@
-// The epochs of a log and where each starts (law R1). An epoch start M(epoch, start) is a real, zero-width log entry, so
-// the table is part of the log: it is never collapsed, even where an epoch got no data. (Kafka's counterpart,
-// LeaderEpochFileCache, truncates by offset; here that would lose acknowledged data.)
+// The epochs of a log and their start offsets (law R1). An epoch start M(epoch, start) is a real, zero-width log entry, so the table
+// is part of the log and is never collapsed, even for an epoch without records. Kafka's counterpart, LeaderEpochFileCache, truncates
+// by offset, which would lose acknowledged data here.
 
 import { assert } from './assert.ts'
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type Offset } from './brand.ts'
@@ -11,13 +11,14 @@ export interface EpochStart {
   readonly epoch: LeaderEpoch
   readonly start: Offset
   /**
-   * The configuration of the epoch (law R7). A start without one inherits that of the start before it, and ultimately the group's
-   * initial voters. In an `EpochTable`, every start from the first change of voters on has it, so any slice of the table is complete.
+   * The Raft configuration of the epoch (law R7). If absent, it is inherited from the previous epoch start, and ultimately from the
+   * group's initial voters. In an `EpochTable`, it is set on every entry from the first voter change on, so any slice of the table is
+   * self-contained.
    */
   readonly voters?: VoterSet
 }
 
-/** Exactly the fields of an epoch start, with `voters` only if there are any. */
+/** Copies only the fields of an `EpochStart`, omitting `voters` if it is undefined. */
 export function epochStartOf(
   fields: Omit<EpochStart, 'voters'> & { readonly voters?: VoterSet | undefined },
 ): EpochStart {
@@ -28,7 +29,7 @@ export function epochStartOf(
 export const NO_EPOCH = asLeaderEpoch(-1)
 
 export class EpochTable {
-  /** Ascending in epoch, non-descending in start. */
+  /** Invariant: epochs are strictly increasing and start offsets are non-decreasing. */
   readonly #entries: EpochStart[]
 
   constructor(entries: readonly EpochStart[] = []) {
@@ -53,21 +54,20 @@ export class EpochTable {
     this.#entries.push(inherited === undefined ? entry : { ...entry, voters: inherited })
   }
 
-  /** Removes the starts of epochs above the position's; its own and older ones stay, even those at its offset. */
+  /** Removes the entries of epochs above `to.epoch`. Entries of that epoch and older ones stay, even if they start at `to.offset`. */
   truncate(to: Position): void {
     while ((this.#entries.at(-1)?.epoch ?? NO_EPOCH) > to.epoch) this.#entries.pop()
   }
 
-  /** Drops the starts below the log start, keeping the one in force there. */
+  /** Drops the entries below the log start offset, except the last one, whose epoch extends to it. */
   advanceLogStart(logStart: Offset): void {
     let keepFrom = 0
     for (let i = 1; i < this.#entries.length && this.#at(i).start < logStart; i++) keepFrom = i
-    // Of several that start at or below the log start, the one in force is the last that starts strictly below it, or the
-    // first at it: all those at the log start itself are kept.
+    // This keeps the last entry that starts strictly below the log start offset, and all entries that start exactly at it.
     this.#entries.splice(0, keepFrom)
   }
 
-  /** Law R1: the table has the epoch and start(e) ≤ o ≤ end(e). `logEnd` closes the last epoch. */
+  /** Whether the log contains the position (law R1): the epoch is known and start ≤ offset ≤ end. The last epoch ends at `logEnd`. */
   holds(position: Position, logEnd: Offset): boolean {
     const i = this.#indexOf(position.epoch)
     if (i < 0) return false
@@ -87,11 +87,12 @@ export class EpochTable {
   }
 
   /**
-   * KIP-320: the largest known epoch ≤ the one asked and where it ends (the next epoch's start, or the log end).
+   * Returns the largest known epoch ≤ `epoch` and its end offset, which is the next epoch's start or the log end offset (KIP-320).
+   * Returns undefined if `epoch` is -1 or above the last epoch.
    *
-   * An epoch below every known one ended where the first of them starts: its own start went with its records. Epoch 0 is none of this
-   * log's, whose first leader has epoch 1 or above. Whoever names it has it from Apache Kafka, where young topics are in that epoch, and
-   * hears that nothing was cut off. Undefined when the epoch is above the last, or -1.
+   * An epoch below all known ones was deleted with its records, and ends where the first known epoch starts. Epoch 0 never occurs in
+   * this log, because the first leader's epoch is at least 1. A client that asks for it got it from Apache Kafka, where new topics
+   * are in epoch 0, so the result reports no truncation.
    */
   endOf(epoch: LeaderEpoch, logEnd: Offset): { epoch: LeaderEpoch; end: Offset } | undefined {
     if (epoch < 0 || epoch > this.last) return undefined

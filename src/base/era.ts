@@ -1,16 +1,17 @@
-// Eras of epochs. Where an operator accepts loss (decision 0023), nobody may know any more which epochs there were: a new era begins,
-// far above all that are known, so that no epoch is used twice. By itself no log leaves its first era: that takes a million elections.
+// An era is a range of one million leader epochs. After an operator accepts data loss (decision 0023), the epochs used so far may be
+// unknown, so the log jumps to a new era, far above all known epochs, and no epoch is reused. Elections alone do not leave the first
+// era in practice, because that takes a million of them.
 
 import { asLeaderEpoch, type LeaderEpoch } from './brand.ts'
 
 const EPOCHS_PER_ERA = 1_000_000
 
-/** From 0 on; how often loss was accepted. */
+/** Returns the zero-based era of an epoch, which is the number of times that data loss was accepted. */
 export function eraOf(epoch: LeaderEpoch): number {
   return Math.max(0, Math.floor(epoch / EPOCHS_PER_ERA))
 }
 
-/** Nobody leads in it: the first leader of the new era has the next one. */
+/** Returns the first epoch of the next era. That epoch has no leader; the era's first leader gets the following one. */
 export function nextEra(epoch: LeaderEpoch): LeaderEpoch {
   return asLeaderEpoch((eraOf(epoch) + 1) * EPOCHS_PER_ERA)
 }

@@ -1,22 +1,22 @@
-// What a command throws when it can't do what it was asked: its message is for the person at the terminal and says what
-// to do about it. Anything else that reaches the top is a defect and is shown with its stack.
+// The error that a CLI command throws for an expected failure. Its message is for the user and says what to do. Any other error that
+// reaches the top level is a bug and is printed with its stack trace.
 
 import { withoutSecrets } from './redaction.ts'
 
-/** 1: it was tried and failed. 2: it was asked for wrongly. */
+/** 1 if the operation failed, 2 for a usage error. */
 export type ExitCode = 1 | 2
 
 export class Failure extends Error {
   override readonly name = 'Failure'
   readonly exitCode: ExitCode
   constructor(message: string, options: { readonly exitCode?: ExitCode; readonly cause?: unknown } = {}) {
-    // Many messages quote what was given, which may be a URL with credentials.
+    // Many messages quote user input, which may be a URL with credentials.
     super(withoutSecrets(message), options.cause === undefined ? undefined : { cause: options.cause })
     this.exitCode = options.exitCode ?? 1
   }
 }
 
-/** A wrong option, argument, environment variable or line of the configuration file. */
+/** Creates a usage error, for an invalid option, argument, environment variable or config file line. */
 export function usage(message: string): Failure {
   return new Failure(message, { exitCode: 2 })
 }

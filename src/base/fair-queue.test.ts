@@ -8,13 +8,13 @@ const rest = (queue: FairQueue<string>): string => {
   return all.trimEnd()
 }
 
-test('callers take turns, each in its own order', () => {
+test('callers are served round-robin, each in FIFO order', () => {
   const queue = new FairQueue<string>(10)
   for (const item of ['a1', 'a2', 'a3', 'b1', 'c1', 'b2']) queue.push(item[0]!, item)
   assert.equal(rest(queue), 'a1 b1 c1 a2 b2 a3')
 })
 
-test('whoever has most makes room; among equals, the newcomer does', () => {
+test('a full queue evicts from the caller with the most items, and rejects the new item on a tie', () => {
   const queue = new FairQueue<string>(4)
   for (const item of ['a1', 'a2', 'a3', 'a4']) assert.equal(queue.push('a', item), undefined)
   assert.equal(queue.push('a', 'a5'), 'a5')

@@ -1,8 +1,8 @@
-// A bounded queue in which callers take turns: whoever puts much into it keeps nobody else waiting, and fills it for nobody else.
+// A bounded queue that serves callers round-robin, so that a caller with many items can neither delay the others nor crowd them out.
 
 export class FairQueue<Item> {
   readonly #max: number
-  /** The caller whose turn it is first. None is without items. */
+  /** The queue of each caller, in round-robin order. Invariant: no queue is empty. */
   readonly #byCaller = new Map<string, Item[]>()
   #size = 0
 
@@ -10,7 +10,7 @@ export class FairQueue<Item> {
     this.#max = max
   }
 
-  /** Returns what there is no room for: the last item of whoever has most, or this one. */
+  /** Adds an item. If the queue is full, returns the dropped item: the newest of the caller with the most items, or `item` itself. */
   push(caller: string, item: Item): Item | undefined {
     const own = this.#byCaller.get(caller) ?? []
     const crowd = this.#size < this.#max ? undefined : this.#longest()
@@ -32,7 +32,7 @@ export class FairQueue<Item> {
     return item
   }
 
-  /** Keeps those for which `keeps` says so. */
+  /** Removes the items for which `keeps` returns false. */
   filter(keeps: (item: Item) => boolean): void {
     for (const [caller, items] of this.#byCaller) {
       const kept = items.filter(keeps)

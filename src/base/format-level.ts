@@ -1,36 +1,39 @@
-// What nodes write down and send each other has formats, and formats change. Nodes of two builds work in one cluster since every
-// change belongs to a level: a node reads all levels that it knows, and writes nothing of a later one than is in force. Which one is,
-// the metadata says to all (`controller/levels.ts`), and a data directory says for itself (`storage/directory/identity.ts`).
+// Feature levels version the on-disk and inter-node formats, so that different builds can run in one cluster. Every format change
+// belongs to a level. A node reads all levels that it supports and writes nothing above the active level. The cluster's active level
+// is stored in the metadata (`controller/levels.ts`), and each data directory also stores its own (`storage/directory/identity.ts`).
 
-/** The levels that a build knows, from the first to the last. */
+/** The inclusive range of feature levels that a build supports. */
 export interface LevelRange {
   readonly min: number
   readonly max: number
 }
 
-/** What begins at which level. A level that any cluster may have reached never changes: the next format takes the next one. */
+/**
+ * The feature level at which each format begins. A level that any cluster may have reached never changes; a new format takes the next
+ * one.
+ */
 export const Level = {
-  /** Everything that builds without levels write (commit 4b2af65). */
+  /** The formats of builds that predate feature levels (commit 4b2af65). */
   FIRST: 1,
-  /** The metadata and each data directory say their level, so that a build which is too old ends, or does not start. */
+  /** The metadata and each data directory record their feature level, so that a build that is too old exits or refuses to start. */
   SAID: 2,
-  /** Batches of compacted topics say when their tombstones go (KIP-534). */
+  /** Batches of compacted topics carry a delete horizon for their tombstones (KIP-534). */
   DELETE_HORIZONS: 2,
-  /** Snapshots of producers say when a batch was appended, for the answer to its retry. */
+  /** Producer snapshots hold each batch's append time, for the response to a retry. */
   PRODUCERS_APPEND_TIMES: 3,
-  /** A limit of retention by size may be any number below 0, as in Kafka, for none. */
+  /** Any negative `retention.bytes` means unlimited, as in Kafka. */
   RETENTION_BELOW_ZERO: 3,
-  /** The metadata holds access rules. */
+  /** The metadata holds ACLs. */
   ACCESS_RULES: 3,
-  /** The metadata knows users, who log in. */
+  /** The metadata holds SCRAM users. */
   USERS: 3,
-  /** The metadata knows delegation tokens. */
+  /** The metadata holds delegation tokens. */
   DELEGATION_TOKENS: 4,
-  /** The metadata holds quotas of clients. */
+  /** The metadata holds client quotas. */
   QUOTAS: 5,
-  /** The metadata says what is in the bucket, and the log of a replica may begin above the log start. */
+  /** The metadata tracks tiered storage, and a replica's local log may start above the log start offset. */
   TIERS: 6,
-  /** The metadata holds the lease on the cluster's folder in the bucket. */
+  /** The metadata holds the lease on the cluster's prefix in the object store. */
   BUCKET_LEASE: 7,
   /** Record batches may hold timestamps beyond ±2^53. */
   WIDE_TIMESTAMPS: 7,
@@ -64,7 +67,7 @@ export const Level = {
 
 export const KNOWN_LEVELS: LevelRange = { min: Level.FIRST, max: Level.LINK_REPORTS }
 
-/** As Kafka's clients and tools see it, among the cluster's features. */
+/** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const LEVEL_FEATURE = 'chronik.version'
 
 export const isKnown = ({ min, max }: LevelRange, level: number): boolean => level >= min && level <= max
@@ -72,13 +75,13 @@ export const isKnown = ({ min, max }: LevelRange, level: number): boolean => lev
 export const rangeText = ({ min, max }: LevelRange): string =>
   min === max ? `only level ${min}` : `levels ${min} to ${max}`
 
-/** The last one that all of them know; undefined: there is none. */
+/** Returns the highest feature level that is in all ranges, or undefined if there is none. */
 export function highestCommon(ranges: readonly LevelRange[]): number | undefined {
   const level = Math.min(...ranges.map(({ max }) => max))
   return ranges.every((range) => isKnown(range, level)) ? level : undefined
 }
 
-/** Why a build can't work with what is at this level, and what to do; undefined: it can. */
+/** Returns an error message with advice if a build that supports `known` cannot handle `level`. `what` names the subject of the message. */
 export function levelProblem(known: LevelRange, level: number, what: string): string | undefined {
   if (isKnown(known, level)) return undefined
   const these = `this version of Chronik supports ${rangeText(known)}`

@@ -1,5 +1,5 @@
-// Numbers and addresses as people write them on a command line, in the environment or in a file. What can't be is a usage failure that
-// names the place where it was written.
+// Parses numbers and addresses from the command line, the environment or a config file. Invalid input throws a usage error that names
+// `place`, the option or line where the value was given.
 
 import { usage } from './failure.ts'
 
@@ -8,21 +8,21 @@ export interface Address {
   readonly port: number
 }
 
-/** A number above 0. */
+/** Parses a number greater than 0. */
 export function positive(text: string, place: string): number {
   const value = Number(text)
   if (!Number.isFinite(value) || value <= 0) throw usage(`${place}: ${text} is not a number above 0`)
   return value
 }
 
-/** A whole number from `min` on. */
+/** Parses an integer of at least `min`. */
 export function wholeNumber(text: string, place: string, min = 0): number {
   const value = Number(text)
   if (/^\d+$/.test(text) && Number.isSafeInteger(value) && value >= min) return value
   throw usage(`${place}: ${text} is not an integer of at least ${min}`)
 }
 
-/** `host:port`. */
+/** Parses `host:port`. */
 export function parseAddress(text: string, place: string): Address {
   if (text.trim() === '') throw usage(`${place}: is empty; give host:port`)
   const { host, port } = splitAddress(text, place)
@@ -30,12 +30,12 @@ export function parseAddress(text: string, place: string): Address {
   return { host, port }
 }
 
-/** `host:port,…` */
+/** Parses a comma-separated list of `host:port`. */
 export function parseAddresses(text: string, place: string): Address[] {
   return text.split(',').map((part) => parseAddress(part.trim(), place))
 }
 
-/** `host` or `host:port`, an IPv6 address in brackets. */
+/** Parses `host` or `host:port`. An IPv6 address must be in brackets. */
 export function splitAddress(
   text: string,
   place: string,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Heap } from './heap.ts'
 
-test('gives what sorting gives, whatever comes in between', () => {
+test('pops items in sorted order, however pushes and pops are interleaved', () => {
   const heap = new Heap<number>((a, b) => a < b)
   const inside: number[] = []
   let state = 1

@@ -1,4 +1,4 @@
-// A binary heap: gives the smallest first, however many there are. Of equal ones, any.
+// A binary min-heap. Equal items are returned in unspecified order.
 
 export class Heap<T> {
   readonly #items: T[] = []
@@ -16,7 +16,7 @@ export class Heap<T> {
     return this.#items[0]
   }
 
-  /** In no order. */
+  /** Iterates in unspecified order. */
   [Symbol.iterator](): Iterator<T> {
     return this.#items.values()
   }

@@ -1,5 +1,5 @@
-// Kafka's own features (KIP-584), which clients and tools look for. They are derived from the feature level and never stored: older
-// builds advertise every stored feature as supported, and a Java producer would switch protocols on their word.
+// Kafka's own features (KIP-584), which clients and tools look for. They are derived from the feature level and never stored, because
+// older builds advertise every stored feature as supported, which would make a Java producer switch to a protocol that they lack.
 
 import { Level } from './format-level.ts'
 
@@ -16,7 +16,7 @@ export const KAFKA_FEATURES: readonly KafkaFeature[] = [
   { name: 'share.version', version: 2, level: Level.SHARE_GROUPS },
 ]
 
-/** Those that are on at the level. */
+/** Returns the Kafka features that are enabled at a feature level. */
 export function kafkaFeaturesAt(level: number): readonly KafkaFeature[] {
   return KAFKA_FEATURES.filter((feature) => feature.level <= level)
 }

@@ -1,4 +1,4 @@
-// A link's report stays within its limit whatever the source holds, and counts what it does not name.
+// Checks that a link report stays within its size limit for any source cluster, and counts the items that it has no space to list.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,31 +1,31 @@
-// What a link process could not copy, as the destination's metadata holds it (decision 0057).
+// The report of what a cluster link failed to copy, stored in the destination cluster's metadata (decision 0057).
 
 import { isLinked, type TopicLink } from './topic-link.ts'
 
-/** The names are stored. */
+/** These strings are persisted and must not change. */
 export const PROBLEM_KINDS = ['topic', 'config', 'group', 'acl', 'quota', 'schema'] as const
 export type ProblemKind = (typeof PROBLEM_KINDS)[number]
 
-/** `error`: something is missing or stale here. `warning`: it differs from the source by design. The names are stored. */
+/** `error`: something is missing or stale here. `warning`: it differs from the source by design. These strings are persisted. */
 export const SEVERITIES = ['error', 'warning'] as const
 export type Severity = (typeof SEVERITIES)[number]
 
 export interface LinkProblem {
   readonly kind: ProblemKind
   readonly severity: Severity
-  /** Of the topic (also for a config), group, ACL, quota or subject; null: the problem concerns all of its kind. */
+  /** The name of the topic (also for a config), group, ACL, quota or subject. Null if the problem affects all items of its kind. */
   readonly name: string | null
   readonly message: string
 }
 
-/** Problems that differ only in their names. A later version may store other kinds and severities. */
+/** A group of problems that differ only in the item's name. A later version may store other kinds and severities. */
 export interface ReportedProblem {
   readonly kind: string
   readonly severity: string
   readonly message: string
-  /** As many as fit. */
+  /** The names of the affected items, as many as fit in the report. */
   readonly names: readonly string[]
-  /** The number of items, named or not; 0: the problem concerns all of its kind. */
+  /** The number of affected items, including those missing from `names`. 0 if the problem affects all items of its kind. */
   readonly count: number
 }
 
@@ -33,9 +33,9 @@ export interface LinkReport {
   readonly sourceClusterId: string
   /** Identifies the link's choice of topics. A report replaces the one with the same source and selection. */
   readonly selection: string
-  /** By the controller's clock. */
+  /** The time of the report, on the controller's clock. */
   readonly reportedAtMs: number
-  /** The next report is due within this time; 0: the process has ended. */
+  /** The next report is due within this time. 0 if the link process has exited. */
   readonly leaseMs: number
   readonly problems: readonly ReportedProblem[]
 }
@@ -45,15 +45,15 @@ export interface SourceProblem extends ReportedProblem {
 }
 
 export const LINK_REPORTS_MAX = 32
-/** Of all texts in one report. The limits below keep a link within it. */
+/** The maximum total length of all strings in one report. The limits below keep a report within it. */
 export const REPORT_LENGTH_MAX = 200_000
-/** These hold for each combination of kind and severity. */
+/** These limits apply to each combination of kind and severity. */
 const MESSAGES_MAX = 10
 const NAMES_LENGTH_MAX = 10_000
 const TEXT_LENGTH_MAX = 500
 const OTHER_REASONS = "other reasons, which the link's log gives"
 
-/** How people are told of each kind. */
+/** The display title of each kind of problem. */
 export const KIND_TITLES: Readonly<Record<string, string>> = {
   topic: 'topics',
   config: 'topic configs',
@@ -71,7 +71,7 @@ export const isLive = ({ reportedAtMs, leaseMs }: LinkReport, nowMs: number): bo
 export const cutToLength = (text: string, lengthMax: number): string =>
   text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1).toWellFormed()}…`
 
-/** Errors first. Every problem is counted, and many of one kind do not displace those of another. */
+/** Groups problems for a report, errors first. Every problem is counted, and one kind cannot crowd out another. */
 export function summarize(problems: readonly LinkProblem[]): ReportedProblem[] {
   return SEVERITIES.flatMap((severity) =>
     PROBLEM_KINDS.flatMap((kind) => {
@@ -119,7 +119,7 @@ export function currentProblems(
   return problemsIn([...reports].filter((report) => sources.has(report.sourceClusterId) || isLive(report, nowMs)))
 }
 
-/** Errors first. Two links of one source may report the same problem, which is listed once. */
+/** Lists the problems in the reports, errors first. A problem that two links of one source both report is listed once. */
 export function problemsIn(reports: readonly LinkReport[]): SourceProblem[] {
   const all = reports.flatMap(({ sourceClusterId, problems }) =>
     problems.map((problem) => ({ sourceClusterId, ...problem })),

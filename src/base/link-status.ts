@@ -53,7 +53,7 @@ export function linkStatusOf(
   }
 }
 
-/** Each of a source's offsets may be near the largest safe integer. */
+/** A saturating sum, because each source offset may be near the largest safe integer. */
 const cappedSum = (values: readonly number[]): number =>
   values.reduce((sum, value) => Math.min(sum + value, Number.MAX_SAFE_INTEGER), 0)
 

@@ -1,6 +1,6 @@
 // "Did you mean": the known name that is closest to a misspelt one.
 
-/** The closest of `known` to `name`, if it is close enough to be what was meant. */
+/** Returns the entry of `known` that is closest to `name`, or undefined if none is a plausible match. */
 export function nearest(name: string, known: readonly string[]): string | undefined {
   let best: string | undefined
   let bestDistance = Math.max(1, Math.floor(name.length / 3)) + 1
@@ -14,7 +14,7 @@ export function nearest(name: string, known: readonly string[]): string | undefi
   return best ?? known.find((candidate) => name.length > 3 && candidate.endsWith(`.${name}`))
 }
 
-/** Insertions, deletions, replacements and swaps of neighbours that turn one into the other. */
+/** Counts the insertions, deletions, substitutions and adjacent transpositions that turn `a` into `b`. */
 export function editDistance(a: string, b: string): number {
   let beforePrevious: number[] = []
   let previous = Array.from({ length: b.length + 1 }, (_, j) => j)

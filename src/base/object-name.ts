@@ -1,8 +1,8 @@
-// What objects in a bucket may be called, the same in every store: a path of plain words, which means the same to a file system, in an
-// address and in XML. The name of one object is never a directory of another's.
+// The valid object names, which are the same for every object store: slash-separated words that need no escaping in a file path, a
+// URL or XML. One object's name is never a directory of another's.
 
 const WORD = /^[A-Za-z0-9_=-][A-Za-z0-9_=.-]*$/
-/** S3 takes 1024 bytes, with what its prefix adds; a file system 255 for each word. */
+/** S3 allows 1024 bytes per key, including the prefix. File systems allow 255 per path component. */
 const NAME_LENGTH_MAX = 800
 const WORD_LENGTH_MAX = 250
 

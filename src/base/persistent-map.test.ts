@@ -1,11 +1,11 @@
-// The persistent map against a plain Map.
+// Tests `PersistentMap` against a plain Map.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { PersistentMap } from './persistent-map.ts'
 
-test('a persistent map answers as a Map does, and older copies do not change', () => {
+test('a persistent map behaves like a Map, and older copies do not change', () => {
   const change = fc.record({ key: fc.constantFrom('a', 'b', 'c', 'Aa', 'BB', '__proto__'), value: fc.option(fc.nat()) })
   fc.assert(
     fc.property(fc.array(change), (changes) => {
@@ -36,7 +36,7 @@ test('a persistent map answers as a Map does, and older copies do not change', (
   )
 })
 
-test('it stays the same map while it grows and shrinks past the sizes at which its buckets change', () => {
+test('the map keeps its entries when it grows and shrinks across the rehash thresholds', () => {
   const key = (i: number): string => `topic ${i}`
   const sizes = [0, 1, 16, 17, 18, 511, 512, 513, 900]
   const copies = new Map<number, PersistentMap<number>>()

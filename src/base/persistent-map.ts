@@ -1,10 +1,10 @@
-// An immutable map with cheap changed copies, for state that readers hold on to while it moves on. Two levels: hash buckets, more of them
-// the more entries there are. A change copies one bucket and the list of buckets, some hundred references for tens of thousands of
-// entries, and of a few entries nothing but these.
+// An immutable map with cheap copy-on-write updates, for state that readers keep a reference to while it changes. Entries live in
+// hash buckets, whose number grows with the map. An update copies one bucket and the bucket list: a few hundred references for tens
+// of thousands of entries, and only the entries themselves for a small map.
 
 type Bucket<V, K extends string> = ReadonlyMap<K, V>
 
-/** Powers of two. */
+/** The bucket count for a map of `size` entries. It must be a power of two. */
 const bucketsFor = (size: number): number => (size <= 16 ? 1 : size <= 512 ? 32 : 512)
 
 export class PersistentMap<V, K extends string = string> implements ReadonlyMap<K, V> {
@@ -88,7 +88,7 @@ function* inAll<V, K extends string, T>(
   for (const bucket of buckets) if (bucket.size > 0) yield* items(bucket)
 }
 
-/** The same entries in so many buckets. */
+/** Rehashes the entries into `count` buckets. */
 function spread<V, K extends string>(buckets: readonly Bucket<V, K>[], count: number): Bucket<V, K>[] {
   const others = Array.from({ length: count }, () => new Map<K, V>())
   for (const bucket of buckets) {

@@ -1,4 +1,4 @@
-// Dates as people write them: one reading, or a reason why not.
+// Tests that a user-supplied date has exactly one interpretation or is rejected with a reason.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -16,7 +16,7 @@ function read(text: string, clock = tokyo): string {
   return found.ok ? new Date(found.timeMs).toISOString() : found.message
 }
 
-test('a day begins at midnight of the writer, in whatever way it is written', () => {
+test('a date without a time means local midnight, in every supported notation', () => {
   for (const day of [
     '2026-12-20',
     '20261220',
@@ -57,7 +57,7 @@ test('ten digits are seconds, thirteen milliseconds', () => {
   }
 })
 
-test('people count from now, files do not', () => {
+test('relative times are accepted interactively, but not in files', () => {
   for (const [text, time] of [
     ['now', '2026-12-21T23:00:00.000Z'],
     ['today', '2026-12-21T15:00:00.000Z'],
@@ -78,7 +78,7 @@ test('people count from now, files do not', () => {
   assert.match(read('-3 moons'), /moons is not one of ms, s, m, h, d, w/)
 })
 
-test('what can be read in two ways, or is no day, is refused with the reason', () => {
+test('an ambiguous or nonexistent date is rejected with the reason', () => {
   for (const [text, reason] of [
     ['01.12.2026', '01.12.2026 is ambiguous; write 2026-12-01 or 2026-01-12'],
     ['1/12/2026 8:00', '1/12/2026 8:00 is ambiguous; write 2026-12-01 or 2026-01-12'],
@@ -99,11 +99,11 @@ test('what can be read in two ways, or is no day, is refused with the reason', (
   for (const text of ['', 'soon', '12:00', '2026', 'maybe 3', '2026-12-20-1']) {
     assert.match(read(text), /not a date/, text)
   }
-  // The same day either way.
+  // Day-first and month-first give the same date here.
   assert.equal(read('12.12.2026'), '2026-12-11T15:00:00.000Z')
 })
 
-test('any day and time is what Date makes of it', () => {
+test('any date and time parses to the same value as with Date', () => {
   const time = fc.date({ min: new Date(0), max: new Date('9999-12-30'), noInvalidDate: true })
   fc.assert(
     fc.property(time, fc.integer({ min: -14 * 60, max: 14 * 60 }), (at, minutes) => {
@@ -119,8 +119,8 @@ test('any day and time is what Date makes of it', () => {
   )
 })
 
-test('where clocks are set forward or back, Date is followed', () => {
-  // A zone that is an hour ahead in the middle of the year, as `Date` has it where TZ says so.
+test('daylight saving transitions are resolved as Date resolves them', () => {
+  // Set TZ to a zone with summer time, so that `Date` can serve as the reference.
   const { TZ } = process.env
   try {
     for (const zone of ['Europe/Berlin', 'America/New_York', 'Australia/Lord_Howe', 'Asia/Tokyo']) {
@@ -141,7 +141,7 @@ test('where clocks are set forward or back, Date is followed', () => {
   }
 })
 
-test('no text breaks it', () => {
+test('arbitrary text never makes the parser throw', () => {
   const piece = fc.constantFrom('20', '12', '2026', '-', '.', '/', ':', ' ', 'T', 'Z', 'dec', 'pm', 'ago', 'h', '+')
   const text = fc.oneof(
     fc.string(),

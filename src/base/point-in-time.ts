@@ -1,14 +1,14 @@
-// Points in time as people write them, for the command line and the console: both know the clock of whoever writes. What can be read
-// in two ways, or is no day of any calendar, is refused with the reason.
+// Parses user-supplied dates and times for the CLI and the console, both of which know the user's clock and time zone. Ambiguous and
+// nonexistent dates are rejected with the reason.
 
 export interface WritersClock {
-  /** Undefined for what is read later than it was written, as files are: nothing there can count from now. */
+  /** Undefined for input that is read long after it was written, such as a file. Relative times are then rejected. */
   readonly nowMs: number | undefined
-  /** What local time is ahead of UTC at a point in time. */
+  /** The UTC offset of the user's time zone at `atMs`, positive east of Greenwich. */
   offsetMs(atMs: number): number
 }
 
-/** Milliseconds since 1970, or what is wrong. */
+/** Milliseconds since the Unix epoch, or an error message. */
 export type PointInTime =
   | { readonly ok: true; readonly timeMs: number }
   | { readonly ok: false; readonly message: string }
@@ -36,9 +36,9 @@ function howTo({ nowMs }: WritersClock): string {
   return `write it like 2026-01-31, 2026-01-31T12:00 or 2026-01-31T12:00:00Z${since}`
 }
 
-// Numbers
+// Unix timestamps
 
-/** Ten digits are seconds from 2001 to 2286, thirteen the same in milliseconds. */
+/** Parses a Unix timestamp: 10 digits are seconds and 13 digits are milliseconds, both covering 2001 to 2286. */
 function counted(text: string): number | undefined {
   if (text === '0') return 0
   const [, seconds, fraction = ''] = /^(\d{10})(?:\.(\d+))?$/.exec(text) ?? []
@@ -52,7 +52,7 @@ function thousandths(fraction: string): number {
   return Number(fraction.slice(0, 3).padEnd(3, '0'))
 }
 
-// From now on
+// Relative times
 
 const UNITS: readonly (readonly [pattern: RegExp, ms: number])[] = [
   [/^(ms|milliseconds?)$/, 1],
@@ -79,7 +79,7 @@ function relative(text: string, clock: WritersClock): number | undefined {
   return length === undefined ? undefined : nowMs - durationMs(text, length)
 }
 
-/** `90m`, `1h 30m`, `2 days` */
+/** Parses a duration such as `90m`, `1h 30m` or `2 days`. */
 function durationMs(text: string, length: string): number {
   let ms = 0
   const rest = length.replaceAll(/(\d+(?:\.\d+)?)\s*([a-z]+)\s*/g, (_, amount: string, name: string) => {
@@ -96,12 +96,12 @@ function durationMs(text: string, length: string): number {
 
 const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ')
 const MONTH = `(${MONTHS.join('|')})[a-z]*\\.?`
-/** The first day of a year comes where the year has it: `2026-12-20`, `2026-12`, `20261220`. */
+/** Dates that begin with the year: `2026-12-20`, `2026-12`, `20261220`. */
 const YEAR_FIRST = /^(\d{4})(?:([-/.])(\d{1,2})(?:\2(\d{1,2}))?|(\d\d)(\d\d))(?:[ T,]+(.+))?$/i
 const YEAR_LAST = /^(\d{1,2})([-/.])(\d{1,2})\2(\d{4}|\d\d)(?:[ T,]+(.+))?$/i
-/** As in mails and logs: `Sun, 20 Dec 2026 08:00:00 +0100`, `20-Dec-2026`. */
+/** Dates as in emails and logs: `Sun, 20 Dec 2026 08:00:00 +0100`, `20-Dec-2026`. */
 const DAY_MONTH = new RegExp(`^(?:[a-z]+,? +)?(\\d{1,2})[ -]${MONTH}[ -](\\d{4})(?:[ T,:]+(.+))?$`, 'i')
-/** `December 20, 2026 8:00 PM` */
+/** Dates such as `December 20, 2026 8:00 PM`. */
 const MONTH_DAY = new RegExp(`^(?:[a-z]+,? +)?${MONTH} +(\\d{1,2}),? +(\\d{4})(?:[ ,]+(.+))?$`, 'i')
 /** As `date` prints it: `Sun Dec 20 08:00:00 UTC 2026`. */
 const YEAR_AT_THE_END = new RegExp(`^([a-z]+ )?(${MONTH} +\\d{1,2}) +(\\d.*) (\\d{4})$`, 'i')
@@ -130,7 +130,7 @@ function swapped(match: RegExpExecArray | null): (string | undefined)[] | undefi
   return match === null ? undefined : [match[0], match[2], match[1], match[3], match[4]]
 }
 
-/** Day and month in the order that is possible; where both are, nobody but the writer knows. */
+/** Parses a date that ends with the year as day-first or month-first, whichever is valid. Throws if it is ambiguous. */
 function eitherWay(text: string, one: number, other: number, year: string): number {
   if (year.length === 2) {
     throw new NotUnderstood(`${text}: write the year with four digits, and first, like 2026-01-31`)
@@ -145,7 +145,7 @@ function dateText(year: string, month: number, day: number): string {
   return [year, month, day].map((part) => String(part).padStart(2, '0')).join('-')
 }
 
-/** As if local time were UTC. */
+/** Returns midnight of the date in epoch milliseconds, as if local time were UTC. */
 function startOfDay(text: string, year: number, month: number, day: number): number {
   if (month < 1 || month > 12) throw new NotUnderstood(`${text}: there is no month ${month}`)
   const start = daysBefore(year, month)
@@ -156,7 +156,7 @@ function startOfDay(text: string, year: number, month: number, day: number): num
   return (start + day - 1) * DAY_MS
 }
 
-/** From 1970 to the first of a month, in the Gregorian calendar. */
+/** Counts the days from 1970-01-01 to the first of the month, in the Gregorian calendar. */
 function daysBefore(year: number, month: number): number {
   const leapDays = (before: number): number =>
     Math.floor(before / 4) - Math.floor(before / 100) + Math.floor(before / 400)
@@ -171,7 +171,7 @@ function daysBefore(year: number, month: number): number {
 const TIME =
   /^(\d{1,2})(?::?(\d\d)(?::?(\d\d)(?:[.,](\d+))?)?)?(?: ?([ap])\.?m\.?)?(?: *(z|utc|gmt)?([+-]\d\d?(?::?\d\d)?)?)$/i
 
-/** `day` and what comes of `time`, which may be missing, as local time unless it names its own. */
+/** Adds the optional time of day to `day`. The result is in the user's time zone unless `time` has its own UTC offset. */
 function atTime(text: string, day: number, time: string | undefined, clock: WritersClock): number {
   if (time === undefined) return fromLocal(day, clock)
   const match = TIME.exec(time.trim())
@@ -190,7 +190,7 @@ function atTime(text: string, day: number, time: string | undefined, clock: Writ
   return day + sinceMidnight - offsetOf(offset ?? '+0')
 }
 
-/** `+01:00`, `-0330`, `+1` */
+/** Parses a UTC offset such as `+01:00`, `-0330` or `+1` into milliseconds. */
 function offsetOf(text: string): number {
   const digits = text.slice(1).replace(':', '')
   const hours = digits.length > 2 ? digits.slice(0, -2) : digits
@@ -198,7 +198,10 @@ function offsetOf(text: string): number {
   return (text.startsWith('-') ? -1 : 1) * (Number(hours) * HOUR_MS + Number(minutes) * MINUTE_MS)
 }
 
-/** What was skipped when clocks were set forward becomes as much later, and of what came twice the first counts, as in `Date`. */
+/**
+ * Converts local time to UTC like `Date`: a time skipped by daylight saving moves forward, and a repeated time means its first
+ * occurrence.
+ */
 function fromLocal(localMs: number, clock: WritersClock): number {
   const before = clock.offsetMs(localMs - DAY_MS)
   const after = clock.offsetMs(localMs + DAY_MS)

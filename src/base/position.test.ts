@@ -14,6 +14,6 @@ test('positions compare by epoch, then offset (law R1)', () => {
   }
 })
 
-test('a later epoch wins over a longer log', () => {
+test('a later epoch ranks above a longer log', () => {
   assert.ok(comparePositions(at(3, 10), at(2, 1_000_000)) > 0)
 })

@@ -1,10 +1,10 @@
-// Law R1: a place in a log is (epoch, offset). Positions compare by epoch, then offset.
+// A position in a log is a pair of epoch and offset (law R1). Positions compare by epoch, then offset.
 
 import type { LeaderEpoch, Offset } from './brand.ts'
 
 export interface Position {
   readonly epoch: LeaderEpoch
-  /** Exclusive: the position stands after every byte below this offset. */
+  /** Exclusive: the position is just after all records below this offset. */
   readonly offset: Offset
 }
 

@@ -30,7 +30,7 @@ test('each format converts between its text and its bytes', () => {
   assert.equal(decodePrimitive(new Uint8Array(16), 'uuid').format, 'uuid-bytes')
 })
 
-test('what does not fit a format is refused, not wrapped or rounded', () => {
+test('a value that does not fit a format is rejected, not wrapped or rounded', () => {
   const cases: readonly (readonly [BinaryFormat, string])[] = [
     ['int32', '2147483648'],
     ['int64', '9223372036854775808'],

@@ -1,5 +1,5 @@
-// Keys and values that Kafka's standard serializers write, such as LongSerializer. Nothing in the bytes says which one it was, so the user
-// names the format. The console uses this file too.
+// Encodes and decodes keys and values in the formats of Kafka's standard serializers, such as LongSerializer. The bytes do not
+// identify the serializer, so the user specifies the format. The console also uses this file.
 
 export const PRIMITIVE_FORMATS = [
   'string',
@@ -15,10 +15,10 @@ export const PRIMITIVE_FORMATS = [
 ] as const
 
 export type PrimitiveFormat = (typeof PRIMITIVE_FORMATS)[number]
-/** A `string` needs no conversion. */
+/** Every format except `string`, which needs no conversion. */
 export type BinaryFormat = Exclude<PrimitiveFormat, 'string'>
 
-/** Has either `error`, or `text` and `json`. */
+/** A decoded key or value. It has either `error`, or both `text` and `json`. */
 export interface PrimitivePart {
   readonly format: BinaryFormat
   readonly text?: string
@@ -27,11 +27,11 @@ export interface PrimitivePart {
 }
 
 interface Serde {
-  /** Undefined: any number of bytes. */
+  /** The encoded size in bytes, or undefined if it is variable. */
   readonly size: number | undefined
-  /** What the text must be, for an error message. */
+  /** A description of valid input, for error messages. */
   readonly expected: string
-  /** Both return undefined for invalid input. */
+  /** `decode` and `encode` return undefined for invalid input. */
   readonly decode: (bytes: Uint8Array) => string | undefined
   readonly encode: (text: string) => Uint8Array | undefined
 }
@@ -110,7 +110,7 @@ const SERDES: Readonly<Record<BinaryFormat, Serde>> = {
     decode: ([byte = 0]) => ['false', 'true'][byte],
     encode: (text) => (/^(true|false)$/i.test(text) ? Uint8Array.of(/^t/i.test(text) ? 1 : 0) : undefined),
   },
-  // Kafka's UUIDSerializer writes the text.
+  // Kafka's UUIDSerializer writes the UUID as text.
   uuid: {
     size: 36,
     expected: A_UUID,
@@ -134,12 +134,12 @@ const SERDES: Readonly<Record<BinaryFormat, Serde>> = {
   },
 }
 
-/** The formats that have this many bytes, the most common first. */
+/** Returns the formats whose encoding has `size` bytes, the most common first. */
 export function formatsOfSize(size: number): BinaryFormat[] {
   return (Object.keys(SERDES) as BinaryFormat[]).filter((format) => SERDES[format].size === size)
 }
 
-/** `uuid` also reads the 16 bytes of `uuid-bytes`; the result names the format that it found. */
+/** Decodes a key or value. `uuid` also accepts the 16 bytes of `uuid-bytes`; the result names the format that was used. */
 export function decodePrimitive(bytes: Uint8Array, wanted: BinaryFormat): PrimitivePart {
   const format = wanted === 'uuid' && bytes.length === 16 ? 'uuid-bytes' : wanted
   const { size = bytes.length, decode } = SERDES[format]
@@ -152,7 +152,7 @@ export function decodePrimitive(bytes: Uint8Array, wanted: BinaryFormat): Primit
   return { format, text, json: isString ? `"${text}"` : text }
 }
 
-/** The bytes, or what is wrong with the text. */
+/** Returns the encoded bytes, or an error message. */
 export function encodePrimitive(text: string, format: BinaryFormat): Uint8Array | string {
   const { encode, expected } = SERDES[format]
   return encode(text.trim()) ?? `is not a valid ${format}: expected ${expected}`

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { firstProducerId, isBeforeLeap } from './producer-id-leap.ts'
 
-test('ids leap once over those of another cluster, and blocks from before are given up', () => {
+test("producer ids skip past another cluster's ids once, and blocks allocated earlier are discarded", () => {
   const [block, other] = [5_000, 70_000]
   assert.equal(firstProducerId(block, 0), block)
   const first = firstProducerId(block, other)

@@ -1,26 +1,29 @@
-// Keeps the producer ids of different clusters apart. A producer keeps its id when its cluster is replaced, and if two producers share an
-// id, the batches of one are dropped as duplicates of the other's (decision 0029).
+// Keeps the producer ids of different clusters disjoint. A producer keeps its id when its cluster is replaced, and if two producers
+// share an id, the batches of one are dropped as duplicates of the other's (decision 0029).
 //
-// Nodes cache blocks of ids. So the allocator skips much further than it ever grows in one step, and a node that sees it far above its own
-// block asks for a new one.
+// Nodes cache blocks of ids. The allocator therefore skips ahead much further than any normal allocation, and a node that sees it far
+// above its cached block requests a new block.
 
 import { crc32c } from './crc32c.ts'
 
 const LEAP = 2 ** 33
-/** Times 2^32 checksums, this stays below half of the ids of one era (`controller.ts`). */
+/** Multiplied by any 32-bit checksum, this stays below half of the producer ids of one era (`controller.ts`). */
 const CLUSTER_SPACING = 100
 
-/** Ids from here on are never assigned: they mark restored batches. */
+/** Producer ids from this value on are never assigned. They mark restored batches. */
 export const RETIRED_PRODUCER_IDS_FROM = 2 ** 52
 
 /** The allocator refuses to skip further than this, so it never reaches the retired ids. */
 export const USED_BELOW_MAX = 3 * 2 ** 50
 
-/** The cluster assigns no id below this one. It is pseudo-random, and above 0. */
+/** The lowest producer id that a cluster may assign. It is positive and derived pseudo-randomly from the cluster id. */
 export const producerIdFloor = (clusterId: string): number =>
   1 + crc32c(new TextEncoder().encode(clusterId)) * CLUSTER_SPACING
 
-/** Where the next block begins. `next`: the first id that this cluster has not assigned. */
+/**
+ * Returns the start of the next block of producer ids. `next` is the first unassigned id, and another cluster has used ids below
+ * `usedBelow`.
+ */
 export function firstProducerId(next: number, usedBelow: number): number {
   return usedBelow > 0 && next < usedBelow + LEAP ? Math.max(next, usedBelow) + LEAP : next
 }

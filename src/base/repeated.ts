@@ -1,4 +1,4 @@
-// What a list names more than once. Requests may name every topic of the cluster, so that each must not be held against all others.
+// Finds the duplicates in a list in linear time, because a request may name every topic in the cluster.
 
 export function repeated<T>(items: Iterable<T>): ReadonlySet<T> {
   const seen = new Set<T>()

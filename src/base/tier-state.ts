@@ -1,37 +1,37 @@
-// What of a partition's log is in the bucket, as the metadata says it. Objects count only once a state that leads to them is committed:
-// nothing is ever decided by what a bucket lists.
+// The part of a partition's log that is in tiered storage, as recorded in the metadata. An object counts only once a committed state
+// refers to it; no decision is ever based on listing the bucket.
 
 import type { LeaderEpoch, LogId, Offset } from './brand.ts'
 import type { Position } from './position.ts'
 
 export interface TierState {
-  /** Of the leader that wrote last: what one of an older epoch still has under way is refused. */
+  /** The epoch of the leader that last updated this state. In-flight updates from older epochs are rejected. */
   readonly epoch: LeaderEpoch
-  /** The object that lists the segments, by its name below the cluster's folder. */
+  /** The name of the object that lists the segments, relative to the cluster's prefix. */
   readonly manifest: string
-  /** The first offset that the bucket has. */
+  /** The first offset in tiered storage. */
   readonly start: Offset
   /**
-   * Everything from `start` to there is in the bucket. A log that holds this position has the same records below it (law R1), and may
-   * let go of its own; one that does not hold it lost them, and must keep what it has.
+   * Tiered storage holds all records from `start` to this position. A log that contains the position has the same records below it
+   * (law R1) and may delete its local copies. A log that does not contain it has lost those records and must keep what it has.
    */
   readonly end: Position
   readonly segments: number
   readonly bytes: number
   /**
-   * Set once, where the topic is tiered no longer and what is in the bucket is to go: readers begin there from then on. Every leader goes
-   * by it, since the disk of each begins somewhere else.
+   * Set once, when tiering is disabled and the tiered records are to be deleted. Consumers start at this offset from then on. Every
+   * leader uses it, because each replica has a different local log start offset.
    */
   readonly endedAt?: Offset | undefined
 }
 
-/** Takes the place of `before` as a whole, or is refused: whoever changes a tier has seen what it changes. */
+/** A compare-and-set of a partition's `TierState`. It is rejected unless `before` is the current manifest. */
 export interface TierChange {
   readonly log: LogId
-  /** Of the leadership in which it is made. */
+  /** The epoch of the leader that makes the change. */
   readonly epoch: LeaderEpoch
-  /** The manifest in force, null where there is none yet. */
+  /** The expected current manifest, or null if there is none yet. */
   readonly before: string | null
-  /** Null: nothing of this log is in the bucket any more. */
+  /** The new state, or null if the log no longer has anything in tiered storage. */
   readonly to: Omit<TierState, 'epoch'> | null
 }

@@ -1,14 +1,16 @@
-// What the cluster's metadata holds about a topic that a cluster link copies, or has copied (decision 0052). The link process keeps
-// nothing itself.
+// The metadata of a topic that a cluster link copies or has copied (decision 0052). The link process itself is stateless.
 
-/** `promoting`: copying has ended for good, and the topic is not writable yet. The numbers are stored. */
+/**
+ * The phase of a linked topic; the numbers are persisted. In `promoting`, copying has ended permanently but the topic is not yet
+ * writable.
+ */
 export const LinkPhase = { linked: 0, promoting: 1, promoted: 2 } as const
 
 export interface TopicLink {
   readonly sourceClusterId: string
   /** The zero id if the source has no topic ids. */
   readonly sourceTopicId: string
-  /** Rises whenever a process takes the topic over. Writes of an earlier generation are refused. */
+  /** Incremented whenever a link process takes over the topic. Writes from an earlier generation are fenced. */
   readonly generation: number
   /** Orders the reports and updates of one generation. */
   readonly sequence: number
@@ -17,11 +19,14 @@ export interface TopicLink {
   readonly createdAtMs: number
   /** When the current generation last reported, by the controller's clock. */
   readonly reportedAtMs: number
-  /** Its next report is due within this time; 0 once it has released the topic. */
+  /** The link process's next report is due within this time. 0 once it has released the topic. */
   readonly leaseMs: number
-  /** Every record that the source had acknowledged by then is here, except in stopped partitions; -1: the first copy is not complete. */
+  /**
+   * Every record that the source had acknowledged by this time has been copied, except in stopped partitions. -1 until the initial
+   * copy completes.
+   */
   readonly caughtUpAtMs: number
-  /** By index. Partitions without a report are missing. */
+  /** Keyed by partition index. Partitions without a report are absent. */
   readonly partitions: ReadonlyMap<number, PartitionLink>
 }
 
@@ -31,17 +36,17 @@ export interface PartitionLink {
   readonly end: number
   /** The first offset that was not copied. Only a failover's abort markers lie between it and `end`. -1 until a promotion has stored it. */
   readonly copiedEnd: number
-  /** The source's high watermark at the last report; -1: not known. */
+  /** The source's high watermark at the last report, or -1 if unknown. */
   readonly sourceEnd: number
-  /** Offsets that the source deleted before they were copied. */
+  /** The number of offsets that the source deleted before they were copied. */
   readonly missed: number
   /** The source compacted records that had waited longer than `delete.retention.ms`, so tombstones or markers may be missing here. */
   readonly mayLackTombstones: boolean
-  /** Why copying has stopped. */
+  /** The reason why copying has stopped, or null if it has not. */
   readonly stopped: string | null
   /** The source's leader epochs around the log end, ascending. Each is stored before its first batch is appended. */
   readonly epochs: readonly SourceEpoch[]
-  /** A copied batch, by which the source's log is recognized. */
+  /** A copied batch that serves as a fingerprint of the source's log. */
   readonly anchor: BatchAnchor | null
 }
 
@@ -56,13 +61,13 @@ export interface BatchAnchor {
   readonly recordCount: number
 }
 
-/** As the offset of a write during a promotion: it asks for the log end, and does not seal the log. */
+/** A sentinel offset for a write during promotion. It only queries the log end offset and does not seal the log. */
 export const WITHOUT_SEALING = -1
 
 export const SOURCE_EPOCHS_MAX = 64
 export const STOP_REASON_LENGTH_MAX = 500
 
-/** Begins a stop reason that clears automatically. */
+/** The prefix of a stop reason that is transient and clears automatically. */
 export const WAITING = 'waiting: '
 
 export const isStoppedForGood = ({ stopped }: PartitionLink): boolean =>
@@ -80,15 +85,15 @@ export const unreportedPartition = (index: number): PartitionLink => ({
   anchor: null,
 })
 
-/** The source's offsets beyond the copy, as of the last report. */
+/** The number of source offsets not yet copied, as of the last report. */
 export const knownLagOf = ({ sourceEnd, end, copiedEnd }: PartitionLink): number =>
   Math.max(0, sourceEnd - (copiedEnd < 0 ? end : copiedEnd))
 
-/** Only the link writes to the topic. */
+/** True until the topic is promoted. While it is linked, only the link may write to it. */
 export const isLinked = (link: Pick<TopicLink, 'phase'> | undefined): boolean =>
   link !== undefined && link.phase !== LinkPhase.promoted
 
-/** Configs of how this cluster stores a topic. A link sets them only at creation, and operators may change them. */
+/** True for configs that control how this cluster stores a topic. A link sets them only at creation, and operators may change them. */
 export const isLocalConfig = (name: string): boolean =>
   /^(chronik\.|remote\.|local\.retention\.)|\.throttled\.replicas$|^min\.insync\.replicas$/.test(name)
 

@@ -1,4 +1,3 @@
-// The version of this program: that of its package (`tools/version.test.ts` compares them). As text here, so that nothing has to be
-// read for it.
+// The program's version, which must match the package's (`tools/version.test.ts` checks). It is a constant so that no file has to be read.
 
 export const VERSION = '0.3.0'

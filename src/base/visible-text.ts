@@ -1,4 +1,5 @@
-// Text that others chose, for a terminal: what would move the cursor, change colours or turn the line around is shown as its number.
+// Escapes untrusted text for a terminal. Characters that could move the cursor, change colours or reverse the text direction are
+// printed as Unicode escapes.
 
 const UNSEEN = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu
 

@@ -42,7 +42,7 @@ test('the value that a quorum has reached is the greatest one that passes hasQuo
   }
 })
 
-test('a member is a node with its directory', () => {
+test('a member is identified by its node id and directory id', () => {
   assert.deepEqual(joint.nodes, [3, 4, 5, 1, 2])
   const other = { nodeId: asNodeId(1), directoryId: 'other' }
   assert.deepEqual(
@@ -54,7 +54,7 @@ test('a member is a node with its directory', () => {
   assert.ok(!joint.equals(new VoterSet(joint.current)))
 })
 
-test('an epoch start inherits the voters, so they outlive the start that named them', () => {
+test('an epoch start inherits the voters, so they outlive the entry that introduced them', () => {
   const table = new EpochTable([
     { epoch: asLeaderEpoch(1), start: asOffset(0), voters: joint },
     { epoch: asLeaderEpoch(2), start: asOffset(5) },

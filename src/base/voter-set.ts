@@ -5,13 +5,13 @@ import { assert } from './assert.ts'
 import type { NodeId } from './brand.ts'
 import type { Voter } from './voter.ts'
 
-/** The most voters in one set. */
+/** The maximum number of voters in one set. */
 export const VOTERS_MAX = 255
 
 /** The smallest majority of a set with that many voters. */
 export const majorityOf = (voters: number): number => (voters >> 1) + 1
 
-/** Immutable. */
+/** An immutable Raft configuration, simple or joint. */
 export class VoterSet {
   /** The only set, or the outgoing set of a joint pair. In preferred order. */
   readonly current: readonly Voter[]
@@ -50,7 +50,7 @@ export class VoterSet {
     return this.nodes.includes(node)
   }
 
-  /** Whether the node is in either set with this very directory (law R6). */
+  /** Whether the node is in either set with exactly this directory id (law R6). */
   includes({ nodeId, directoryId }: Voter): boolean {
     return this.directoryOf(nodeId) === directoryId
   }
@@ -92,7 +92,7 @@ export class VoterSet {
   }
 }
 
-/** Why these lists are no configuration; undefined if they are one. For input that comes from outside. */
+/** Validates voter lists from external input. Returns an error message if they are not a valid configuration. */
 export function voterSetProblem(current: readonly Voter[], next?: readonly Voter[]): string | undefined {
   for (const set of next === undefined ? [current] : [current, next]) {
     if (set.length === 0) return 'a set has no voters'

@@ -1,4 +1,4 @@
-// One voter of a group: a node, with the data directory in which it votes (law R6).
+// A voter of a Raft group, identified by its node and its data directory (law R6).
 
 import type { NodeId } from './brand.ts'
 

@@ -1,4 +1,4 @@
-// Each API asks the authorizer for what its entry in the table says, and gives the answers of Apache Kafka to those who may not.
+// Each API checks the ACLs that its table entry declares, and responds to unauthorized clients as Apache Kafka does.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -33,7 +33,7 @@ async function codesOf(
 
 const names = Object.keys(accessCases) as KnownApi[]
 
-test('who may do nothing hears of each API what Kafka answers', async (t) => {
+test('a principal without ACLs gets the same errors as from Kafka, for every API', async (t) => {
   const all = await accessRig(t)
   const { authorizer } = all
   authorizer.may = () => false
@@ -54,7 +54,7 @@ test('who may do nothing hears of each API what Kafka answers', async (t) => {
   )
 })
 
-/** What says of a resource which operations are allowed asks for all. */
+/** APIs that report the authorized operations of a resource check every operation on it. */
 const TELLING: Partial<Record<KnownApi, AclResource>> = {
   DescribeTopicPartitions: AclResource.topic,
   DescribeCluster: AclResource.cluster,
@@ -73,7 +73,7 @@ function statedBy(name: KnownApi, needs: Needs): Set<string> {
   return stated
 }
 
-test('each API asks for the rights that its entry in the table states, and for no others', async (t) => {
+test('each API checks exactly the ACLs that its table entry declares', async (t) => {
   const all = await accessRig(t)
   const { rig, authorizer } = all
   const table = servedApis({ env: rig.env, authorizer, groups: allGroups } as unknown as Services)

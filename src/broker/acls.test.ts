@@ -1,4 +1,4 @@
-// CreateAcls, DescribeAcls and DeleteAcls where access control is on.
+// CreateAcls, DescribeAcls and DeleteAcls with authorization enabled.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -25,7 +25,7 @@ const everything = {
   permissionType: 1,
 }
 
-test('rules are made once, found by filters, and told when they are deleted', async (t) => {
+test('ACLs are created only once, found by filters, and returned when deleted', async (t) => {
   const rig = await rigFor(t, { configs })
   const client = await rig.connect()
   const { CreateAcls, DescribeAcls, DeleteAcls } = rig.APIS
@@ -55,7 +55,7 @@ test('rules are made once, found by filters, and told when they are deleted', as
   assert.deepEqual((await client.send(DescribeAcls, 3, everything)).resources, [])
 })
 
-test('an IPv6 address is the same in its short form', async (t) => {
+test('an IPv6 address matches its short form', async (t) => {
   const rig = await rigFor(t, { configs })
   const client = await rig.connect()
   const hosts = ['::1', '0:0:0:0:0:0:0:1', '2001:db8::a:0:1', '10.0.0.1']
@@ -68,7 +68,7 @@ test('an IPv6 address is the same in its short form', async (t) => {
   assert.equal(short.resources.length, 1)
 })
 
-test('what can be no rule is refused by itself, and so is a filter', async (t) => {
+test('an invalid ACL binding or filter fails without affecting the others', async (t) => {
   const rig = await rigFor(t, { configs })
   const client = await rig.connect()
   const { CreateAcls, DescribeAcls, DeleteAcls } = rig.APIS
@@ -94,7 +94,7 @@ test('what can be no rule is refused by itself, and so is a filter', async (t) =
   )
 })
 
-test('thousands of rules come and go', async (t) => {
+test('thousands of ACLs are created and deleted', async (t) => {
   const rig = await rigFor(t, { configs })
   const client = await rig.connect()
   const creations = Array.from({ length: 3_000 }, (_, i) => ({ ...read, principal: `User:u${i}` }))

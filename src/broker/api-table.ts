@@ -1,5 +1,5 @@
-// The one table of the APIs that this node serves. What is in it is complete and advertised, in exactly these versions; what
-// is not in it does not exist for clients. Its keys are those of the codec's table, so that none is forgotten.
+// The table of the APIs that this node serves. Each entry is fully implemented and advertised in exactly these versions; clients see
+// no other API. It has the same keys as the codec's table, so that none is forgotten.
 
 import { APIS, type KnownApi } from '../protocol/apis.ts'
 import { AclOperation, type NeedsOfEach } from '../security/rights.ts'
@@ -50,7 +50,7 @@ import type { Services } from './services.ts'
 
 type ApiTable = { readonly [Name in KnownApi]: ServedApi }
 
-/** Below, batches are of older formats; they are advertised all the same, see the handler. */
+/** Lower versions carry older batch formats. They are still advertised; see the handler. */
 const PRODUCE_VERSION_MIN = 3
 
 const { read, write, create, alter, describe, delete: remove } = AclOperation
@@ -86,7 +86,7 @@ export function servedApis(services: Services): readonly ServedApi[] {
   return byKey(table)
 }
 
-/** What producers and consumers send. */
+/** The APIs that producers and consumers use. */
 function recordApis(services: Services) {
   return {
     Produce: served(
@@ -131,7 +131,7 @@ function groupApis(services: Services) {
   } satisfies Partial<ApiTable>
 }
 
-/** Topics as operators see them, and configs. */
+/** Topic administration and configs. */
 function topicApis(services: Services) {
   return {
     CreateTopics: served(APIS.CreateTopics, new CreateTopicsHandler(services), {
@@ -189,7 +189,7 @@ function clusterApis(services: Services) {
   } satisfies Partial<ApiTable>
 }
 
-/** What somebody may do with a token of their own takes no right. */
+/** Operations on a principal's own tokens need no ACL. */
 function tokenApis(services: Services) {
   return {
     CreateDelegationToken: served(APIS.CreateDelegationToken, new CreateDelegationTokenHandler(services), {

@@ -9,7 +9,7 @@ import { ZERO_UUID } from '../protocol/schema.ts'
 import { batchOf, fetchRequest, fetchValues, produce, produceRequest, rigFor, valuesIn } from './testing/requests.ts'
 import { awaitFollowers } from './testing/rig.ts'
 
-test('ApiVersions lists what is served; an unknown version is answered in version 0', async (t) => {
+test('ApiVersions lists the served APIs; an unknown version gets a version 0 response', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   const software = { clientSoftwareName: 'test', clientSoftwareVersion: '1.0' }
@@ -35,7 +35,7 @@ test('ApiVersions lists what is served; an unknown version is answered in versio
     const answer = await client.send(APIS.ApiVersions, 5, { ...software, ...expected })
     assert.equal(answer.errorCode, errorCode)
   }
-  // Key 18, version 99, correlation id 7, no client id, no tagged fields, and a body that nobody can read.
+  // Key 18, version 99, correlation id 7, no client id, no tagged fields, and an unparsable body.
   const unknown = Buffer.from('0012006300000007ffff00dead', 'hex')
   client.write(Buffer.concat([Buffer.from([0, 0, 0, unknown.length]), unknown]))
   const frame = Buffer.from(await client.nextFrame(7))
@@ -43,7 +43,7 @@ test('ApiVersions lists what is served; an unknown version is answered in versio
   assert.equal(frame.toString('hex'), '00000007' + '0023' + '00000001' + '001200000005')
 })
 
-test('what is produced in any version is fetched in any version', async (t) => {
+test('records produced in any version can be fetched in any version', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   const topicId = await rig.createTopic('all')
@@ -109,7 +109,7 @@ test('responses leave in request order, and requests do not wait for commits', a
   assert.deepEqual(order, ['first', 'second', 'third'])
 })
 
-test('a commit that does not come in time is answered as timed out', async (t) => {
+test('a produce whose commit takes too long times out', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   await rig.createTopic('slow', { configs: { 'min.insync.replicas': '1' } })
@@ -120,7 +120,7 @@ test('a commit that does not come in time is answered as timed out', async (t) =
   assert.equal(rig.broker.stats().waiting, 0)
 })
 
-test('where the time is over, what is committed by then is answered as such', async (t) => {
+test('on timeout, the partitions that have committed are reported as successful', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   await rig.createTopic('both', { partitions: 2, configs: { 'min.insync.replicas': '1' } })
@@ -137,7 +137,7 @@ test('where the time is over, what is committed by then is answered as such', as
       [ErrorCode.REQUEST_TIMED_OUT, -1],
     ],
   )
-  // Nobody waits for it any more.
+  // No request waits for this commit any more.
   slow.commit()
   assert.equal((await produce(client, 'both', batchOf(['c']))).baseOffset, 1)
 })
@@ -174,12 +174,12 @@ test('a duplicate of an idempotent producer is answered with the original offset
     const later = batchOf(['c'], { producer: { producerId, producerEpoch, baseSequence } })
     assert.equal((await produce(client, 'once', later)).baseOffset, baseSequence)
   }
-  // Where it is has been forgotten.
+  // The duplicate's offset is no longer cached.
   const late = await produce(client, 'once', batch())
   assert.deepEqual([late.errorCode, late.baseOffset], [ErrorCode.DUPLICATE_SEQUENCE_NUMBER, -1])
 })
 
-test('a fetch waits for data, for as long as it may', async (t) => {
+test('a fetch waits for data until its maximum wait time', async (t) => {
   const rig = await rigFor(t)
   const reader = await rig.connect()
   const writer = await rig.connect()
@@ -213,7 +213,7 @@ test('a fetch waits for minBytes over all its partitions', async (t) => {
   assert.deepEqual(await waiting, ['0:a', '0:b', '1:c'])
 })
 
-test('a waiting fetch of a connection that is gone waits no longer', async (t) => {
+test('a waiting fetch ends when its connection closes', async (t) => {
   const rig = await rigFor(t)
   const reader = await rig.connect()
   await rig.createTopic('gone')
@@ -242,7 +242,7 @@ test('byte limits: the first batch always, then as many as fit', async (t) => {
   assert.deepEqual(await read(4 * size), ['0:a', '1:b', '0:a', '1:b'])
 })
 
-test('incremental fetch sessions tell only what changed', async (t) => {
+test('incremental fetch sessions return only what changed', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   await rig.createTopic('session', { partitions: 2 })
@@ -316,7 +316,7 @@ test('pipelined batches of a producer wait for its state instead of being refuse
   await produce(client, 'loading', batch(0))
   const { log, producers } = rig.broker.partitions.get('loading', 0)!
   const double = rig.host.get(log.id)!
-  // The state is rebuilt after a truncation, as after a start; the disk takes its time.
+  // The producer state is rebuilt after a truncation, as at startup. The disk is slow here.
   let answerSnapshot = (): void => undefined
   const { snapshots } = double
   const found = await snapshots.survey()

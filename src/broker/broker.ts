@@ -1,5 +1,5 @@
-// The broker: listeners, the table of APIs, and the partitions of this node, put together. It is given the world (`env`),
-// the logs (`host`) and the cluster's metadata (`controller`), and owns none of them.
+// The broker: wires together the listeners, the API table and this node's partitions. It is given the environment (`env`), the logs
+// (`host`) and the cluster metadata (`controller`), and owns none of them.
 //
 //   new Broker(…) → open() partitions → bind() ports → serve() requests → close()
 
@@ -50,9 +50,9 @@ export interface ListenerBinding {
   /** `PLAINTEXT`, or any name that the node is registered with. */
   readonly name: string
   readonly securityProtocol: SecurityProtocol
-  /** Absent: bytes go as they are. */
+  /** Absent: the listener has no TLS. */
   readonly encryption?: ListenerEncryption | undefined
-  /** Port 0 takes a free one. */
+  /** Port 0 picks a free port. */
   readonly bind: NetAddress
 }
 
@@ -64,37 +64,37 @@ export interface BrokerOptions {
   readonly controller: MetadataView
   readonly groups: GroupApi & GroupCoordinatorControl
   readonly authorizer: Authorizer
-  /** RPCs to and from the other nodes. Absent: there are none. */
+  /** RPCs to and from the other nodes. Absent on a single node. */
   readonly calls?: RpcTransport | undefined
   /** Absent: this node has no object store. */
   readonly olderRecordsOf?: RemoteLogOf | undefined
-  /** Absent: nothing is counted. */
+  /** Absent: no metrics are collected. */
   readonly metrics?: Metrics | undefined
 }
 
 export interface BoundListener {
   readonly name: string
-  /** With the port that was taken. */
+  /** Contains the port that was actually bound. */
   readonly address: NetAddress
 }
 
-/** Answered bytes that wait for the answer to an earlier request of their connection. */
+/** Per connection, the limit on bytes of responses queued behind the response to an earlier request. */
 const HELD_BYTES_MAX = 64 * 1024 * 1024
-/** Of lines that clients can provoke. */
+/** Minimum interval between repeats of a log line that clients can trigger. */
 const LOG_INTERVAL_MS = 1_000
 
 export class Broker {
   readonly partitions: Partitions
   readonly share: Share
   readonly registry: RegistryService
-  /** Who leads what, as this node sees it. */
+  /** Partition leadership as this node sees it. */
   readonly cluster: ClusterView
-  /** One after the other, whichever way they come. */
+  /** Verifies passwords one at a time, whichever interface they arrive on. */
   readonly passwords: PasswordChecks
   readonly transactions: TransactionCoordinator
   readonly #services: Services
   readonly #listeners: readonly ClientListener[]
-  /** For the nodes themselves, which answer others with what they ask here. */
+  /** Accepts connections from the nodes themselves, which act as Kafka clients on behalf of their own callers. */
   readonly #nodes: ClientListener
   readonly #housekeeping: Housekeeping
   #stopListening: (() => void) | undefined
@@ -163,7 +163,7 @@ export class Broker {
     this.#nodes = new ClientListener({
       ...shared,
       name: options.listeners[0]?.name ?? '',
-      // However many others there are.
+      // Connection limits do not apply to nodes.
       counts: { total: 0, byHost: new Map<string, number>() },
       connectionLimits: () => ({ connectionsMax: Infinity, connectionsPerHostMax: Infinity }),
     })
@@ -172,7 +172,7 @@ export class Broker {
     declarePartitionMetrics(options.metrics, this)
   }
 
-  /** Opens the partitions that the metadata gives to this node, and follows its changes from now on. */
+  /** Opens the partitions that are assigned to this node, and follows metadata changes from now on. */
   async open(): Promise<void> {
     await this.partitions.start()
     this.#housekeeping.start()
@@ -182,20 +182,20 @@ export class Broker {
       if (change.brokerConfigsChanged) this.#housekeeping.configsChanged()
       if (endsRestore(change)) this.transactions.checkLocalOrphans()
       if (change.clientQuotasChanged) this.#throttling.changed()
-      // Who waits for records may have lost the right to read them: the next fetch is asked for anew.
+      // A waiting fetch may have lost its Read ACL. End it, so that the next fetch is authorized again.
       if (change.accessRulesChanged) this.#services.longPolls.expire()
       tellShareOfChange(this.share, change)
       if (change.usersChanged) this.#revocations.usersChanged()
     })
-    // Since this was put together there may have been some.
+    // Quotas may have changed since the constructor ran.
     this.#throttling.changed()
     this.#balance.start()
     this.#logins.start()
   }
 
   /**
-   * Takes the listeners' ports. Fails with NetError `EADDRINUSE` and the like; `close` then frees those that were taken.
-   * Clients connect from now on, but are not answered before `serve`, so that the node can be registered with its ports.
+   * Binds the listeners' ports. Fails with a NetError such as `EADDRINUSE`; `close` then frees the ports already bound. Clients can
+   * connect from now on but get no response before `serve`, so that the node can first register with its ports.
    */
   async bind(): Promise<BoundListener[]> {
     const bound: BoundListener[] = []
@@ -210,22 +210,22 @@ export class Broker {
     for (const listener of this.#listeners) listener.serve()
   }
 
-  /** A node, this one or another, is a client by this connection. It is told the addresses of the first listener. */
+  /** Serves a connection on which a node (possibly this one) is the client. It sees the first listener's addresses. */
   acceptNode(nodeId: number, connection: Connection): void {
     this.#nodes.accept(connection, nodePrincipal(nodeId))
   }
 
-  /** Shared with the HTTP API, so that a user has one budget on this node whichever way its requests come. */
+  /** Shared with the HTTP API, so that a user has one quota on this node across both protocols. */
   get quotas(): ClientQuotas {
     return this.#throttling.forClients.quotas
   }
 
-  /** Clients wait for something that they asked for, such as records that are yet to be durable; who waits for news does not count. */
+  /** True while requests are waiting to complete, such as produces that are not yet durable. Long polls do not count. */
   get isBusy(): boolean {
     return this.#services.deadlines.size > 0
   }
 
-  /** What an operator may want to see. */
+  /** Current counts, for operators. */
   stats(): {
     readonly connections: number
     readonly requestBytes: number
@@ -243,12 +243,12 @@ export class Broker {
   }
 
   /**
-   * Answers the requests in work, as far as that takes no longer than a second, ends the connections and lets go of the
-   * partitions; the log host and the controller are closed after it.
+   * Gives in-flight requests up to a second to complete, then closes the connections and releases the partitions. Close the log host
+   * and the controller afterwards.
    */
   async close(): Promise<void> {
     const closing = [...this.#listeners, this.#nodes].map((listener) => listener.close())
-    // Long polls end with what there is.
+    // Long polls return the data they have.
     this.#services.longPolls.expire()
     await Promise.all(closing)
     this.#throttling.close()
@@ -267,7 +267,7 @@ export class Broker {
   }
 }
 
-/** What the request handlers work with. */
+/** Creates the services that the request handlers use. */
 function openServices(
   options: BrokerOptions,
   { partitions, cluster }: Pick<Services, 'partitions' | 'cluster'>,

@@ -1,4 +1,4 @@
-// The cluster as one listener's clients are told of it: nodes under that listener's addresses, and who leads a partition.
+// The cluster as advertised to clients: each node's address for the client's listener, and each partition's leader.
 
 import type { NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
@@ -23,7 +23,7 @@ export interface NodeAddress {
 }
 
 export interface KnownLeader {
-  /** -1: none is known. */
+  /** -1 if the leader is unknown. */
   readonly leaderId: number
   readonly leaderEpoch: number
 }
@@ -48,7 +48,7 @@ export class ClusterView {
     this.switching = new SwitchingPartitions(options.clock, (node) => this.isUp(node))
   }
 
-  /** The nodes that a client may turn to and that have a listener of that name, by id. */
+  /** The nodes to advertise to clients of this listener, sorted by id. */
   nodes(listener: string): NodeAddress[] {
     const brokers = [...this.metadata.image.brokers.values()]
     return this.#addresses(
@@ -57,7 +57,7 @@ export class ClusterView {
     )
   }
 
-  /** All nodes that have a listener of that name, also those that are down, by id. */
+  /** All nodes that have this listener, including those that are down, sorted by id. */
   registered(listener: string): NodeAddress[] {
     return this.#addresses(this.metadata.image.brokers.values(), listener)
   }
@@ -85,7 +85,7 @@ export class ClusterView {
     return this.metadata.controllerId ?? -1
   }
 
-  /** As far as this node knows. */
+  /** The partition's leader and epoch, as far as this node knows. */
   leadership(topic: TopicImage, index: number): KnownLeader {
     const leader = this.#host.leaderOf(logIdOf(topic, index))
     if (leader === undefined || !this.#host.isUp(leader.nodeId)) return NO_LEADER
@@ -101,7 +101,7 @@ export class ClusterView {
     return this.#host.isLeaderEligible(nodeId)
   }
 
-  /** Those of the nodes that are in-sync voters of the partition. */
+  /** Returns those of `nodes` that are in-sync voters of the partition. */
   inSyncAmong({ log }: Partition, nodes: readonly NodeId[]): readonly NodeId[] {
     const voters = nodes.filter((nodeId) => log.voters.includes(nodeId))
     return voters.length === 0 ? voters : this.#host.inSync(log.id, voters)
@@ -136,8 +136,8 @@ export class ClusterView {
 }
 
 /**
- * Those that are up, while most of the nodes are. A node that misses the majority can't tell whether they are dead or it is cut
- * off: a client that asked it, and was told of it alone, would ask it for ever and never find the others.
+ * Returns the live brokers if they are a majority, otherwise all brokers. A node that cannot reach a majority cannot tell whether the
+ * others are dead or it is isolated. If it advertised only itself, its clients would never find the others.
  */
 export function worthTrying<Broker extends { readonly nodeId: NodeId }>(
   brokers: readonly Broker[],

@@ -1,11 +1,11 @@
-// Deadlines share one timer, come never early and at most a step late, and may be cancelled.
+// Deadlines share one timer, fire never early and at most one step late, and can be cancelled.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import { Deadlines } from './deadlines.ts'
 
-test('each comes in its time, over one timer', async () => {
+test('each deadline fires on time, from a single timer', async () => {
   const time = new FakeClock()
   const deadlines = new Deadlines(time)
   const start = time.clock.monotonicMs()
@@ -26,7 +26,7 @@ test('each comes in its time, over one timer', async () => {
   assert.equal(deadlines.size, 0)
 })
 
-test('one that is set while others fire is kept', async () => {
+test('a deadline added while others fire is kept', async () => {
   const time = new FakeClock()
   const deadlines = new Deadlines(time)
   const fired: string[] = []
@@ -38,7 +38,7 @@ test('one that is set while others fire is kept', async () => {
   assert.deepEqual(fired, ['first', 'second'])
 })
 
-test('thousands that were cancelled leave those that wait in their order', async () => {
+test('cancelling thousands of deadlines keeps the others in order', async () => {
   const time = new FakeClock()
   const deadlines = new Deadlines(time)
   const fired: number[] = []
@@ -54,7 +54,7 @@ test('thousands that were cancelled leave those that wait in their order', async
   assert.equal(deadlines.size, 0)
 })
 
-test('expired at once, or forgotten', async () => {
+test('all deadlines can be expired or cancelled at once', async () => {
   const time = new FakeClock()
   const deadlines = new Deadlines(time)
   let fired = 0

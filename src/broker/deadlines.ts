@@ -1,5 +1,5 @@
-// Many requests wait for something with a timeout, and nearly all are answered long before. They share one timer, which runs
-// only while somebody waits and fires in steps: a timeout comes up to one step late, never early.
+// Timeouts for waiting requests, nearly all of which complete long before they expire. They share one coarse timer that runs only
+// while a deadline is pending. A timeout fires up to one step late, never early.
 
 import type { Clock, Timer, Timers } from '../env/env.ts'
 
@@ -11,16 +11,13 @@ export interface PendingDeadline {
   callback: (() => void) | undefined
 }
 
-/** So many that are over may lie among those that wait. */
+/** The minimum number of fired or cancelled deadlines before a cancellation sweeps them out. */
 const OVER_MIN = 256
 
 export class Deadlines {
   readonly #clock: Clock
   readonly #timers: Timers
-  /**
-   * In the order in which they came, with some that are over: they are swept out together, which costs each request less than a
-   * place in a set would.
-   */
+  /** In insertion order, including fired and cancelled deadlines. Sweeping those out in bulk costs less per request than a Set. */
   #all: PendingDeadline[] = []
   #waiting = 0
   #timer: Timer | undefined
@@ -51,7 +48,7 @@ export class Deadlines {
     if (this.#all.length >= OVER_MIN + 2 * this.#waiting) this.#sweep()
   }
 
-  /** Calls everything that waits now, as if its time were over. */
+  /** Fires all pending deadlines now. */
   expire(): void {
     for (const deadline of this.#all.slice()) this.#call(deadline)
   }

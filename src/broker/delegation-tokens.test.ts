@@ -1,4 +1,4 @@
-// Delegation tokens over real connections: who gets them, who gets in with them, and when that ends.
+// Delegation tokens over real connections: creation, authentication and expiry.
 
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
@@ -69,7 +69,7 @@ const idsFor = async (client: RawClient, owners: readonly string[] | null = null
   return answer.tokens.map(({ tokenId }) => tokenId)
 }
 
-test('whoever has a token logs in under the name of its owner, and can make no other', async (t) => {
+test('a token authenticates as its owner, and cannot be used to create another token', async (t) => {
   const { rig, authorizer, as, withToken } = await tokensRig(t)
   const info = t.mock.method(rig.log, 'info')
   const made = await create(await as('alice'))
@@ -97,7 +97,7 @@ test('whoever has a token logs in under the name of its owner, and can make no o
   }
 })
 
-test('the owner and the renewers say how long a token is good, within its greatest age', async (t) => {
+test("the owner and the renewers control a token's expiry, within its maximum lifetime", async (t) => {
   const { as } = await tokensRig(t)
   const [alice, bob, carl] = [await as('alice'), await as('bob'), await as('carl')]
   const renewers = [{ principalType: 'User', principalName: 'bob' }]
@@ -119,7 +119,7 @@ test('the owner and the renewers say how long a token is good, within its greate
   assert.deepEqual(await idsFor(bob, []), [tokenId])
 })
 
-test('with the right to it, somebody makes and sees tokens of others', async (t) => {
+test("a principal with the ACLs can create and describe other users' tokens", async (t) => {
   const { authorizer, as } = await tokensRig(t)
   const bob = await as('bob')
   const ofAlice = { ownerPrincipalType: 'User', ownerPrincipalName: 'alice' }
@@ -136,7 +136,7 @@ test('with the right to it, somebody makes and sees tokens of others', async (t)
   assert.equal((await create(bob, group)).errorCode, ErrorCode.INVALID_PRINCIPAL_TYPE)
 })
 
-test('connections end with their token, and so do tokens with their user', async (t) => {
+test('connections end with their token, and tokens end with their user', async (t) => {
   const { rig, as, withToken } = await tokensRig(t)
   const admin = await as('admin')
   const alice = await as('alice')
@@ -159,7 +159,7 @@ test('connections end with their token, and so do tokens with their user', async
   assert.deepEqual(await idsFor(admin), [])
 })
 
-test('an expired token lets nobody in, and is removed', async (t) => {
+test('an expired token fails authentication and is removed', async (t) => {
   const { rig, as, withToken } = await tokensRig(t)
   const alice = await as('alice')
   const { hmac, tokenId } = await create(alice, { maxLifetimeMs: 1 })
@@ -173,7 +173,7 @@ test('an expired token lets nobody in, and is removed', async (t) => {
   assert.equal(rig.controller.image.delegationTokens.size, 1)
 })
 
-test('whoever did not log in gets none, and without a key nobody does', async (t) => {
+test('unauthenticated clients get no token, and nobody does without a secret key', async (t) => {
   const { rig, as } = await tokensRig(t, '')
   const anonymous = await create(await rig.connect('PLAINTEXT'))
   assert.equal(anonymous.errorCode, ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)

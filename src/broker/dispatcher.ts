@@ -1,5 +1,5 @@
-// From a request's frame to its answer: header, table of served APIs, decode, handle, encode. The table is closed: a key or a
-// version that is not in it ends the connection, but for ApiVersions, whose answer tells the client what it may send.
+// Turns a request frame into a response: parses the header, looks up the API, decodes, handles and encodes. An unsupported API key or
+// version closes the connection, except for ApiVersions, whose response lists what the client may send.
 
 import { assert } from '../base/assert.ts'
 import { stackOfError } from '../base/error-text.ts'
@@ -20,28 +20,28 @@ import type { RequestCharge } from './quotas/request-charge.ts'
 import type { CountedRequest, RequestMetrics } from './request-metrics.ts'
 import { isRedirect } from './connection/misrouted-client.ts'
 
-/** What the connection does in the request's turn. */
+/** What the connection does once all earlier responses have been written. */
 export interface Answer {
   readonly kind: 'response' | 'none' | 'close'
   readonly chunks: readonly Uint8Array[]
   readonly bytes: number
-  /** How long the client is not heard after it, since it has used up a quota. */
+  /** How long the connection stays muted afterwards because the client exceeded a quota. */
   readonly throttleMs: number
-  /** Another node has what was asked for, or some of it. */
+  /** True if the response redirects the client to another node, for some or all of the request. */
   readonly redirects?: boolean
-  /** To be called once the chunks have left; perhaps never. */
+  /** Called once the chunks have been sent. May never be called. */
   readonly onSent?: (() => void) | undefined
 }
 
 export interface Handling {
-  /** Undefined: `respond` is called with it later. */
+  /** Undefined if the response is delivered later, through `respond`. */
   readonly answer: Answer | undefined
-  /** The next request of the connection may start although this one is not answered. */
+  /** True if the connection's next request may start before this one completes. */
   readonly accepted: boolean
 }
 
 export interface Started extends Handling {
-  /** Undefined where nothing is counted. */
+  /** Undefined if metrics are disabled. */
   readonly counted: CountedRequest | undefined
 }
 
@@ -50,41 +50,41 @@ interface Listening {
   readonly log: Logger
   readonly respond: (answer: Answer) => void
   readonly onAccepted?: (() => void) | undefined
-  /** Told each error in the response. */
+  /** Called for each error code in the response. */
   readonly onError: ((code: number) => void) | undefined
 }
 
 export interface ApiHandler<Request, Response> {
-  /** What clients should know of it, beyond what Kafka says: where it parts from Kafka above all. For docs/reference/compatibility.md. */
+  /** Notes for client authors, mainly on differences from Kafka. Published in docs/reference/compatibility.md. */
   readonly notes: string
   handle(context: RequestContext, request: Request): Handled<Response>
-  /** The answer to `request` where handling it failed as a whole. */
+  /** Builds the error response for a request that failed as a whole. */
   failed(request: Request, error: ErrorCode, context: RequestContext): Response
-  /** What is to be called once the response has left, so that nobody reads its memory any more; perhaps never. */
+  /** Returns a callback that releases the response's memory once it has been sent. The callback may never be called. */
   onceSent?(response: Response): (() => void) | undefined
   /** An estimate of the buffer that the response needs to be encoded in one piece. */
   bufferBytes?(response: Response): number | undefined
 }
 
-/** One row of the table, with its types closed over. */
+/** One row of the API table, with its request and response types erased. */
 export interface ServedApi {
   readonly key: number
   readonly name: string
   readonly notes: string
-  /** Requests below are refused. */
+  /** Requests of lower versions are rejected. */
   readonly minVersion: number
   readonly maxVersion: number
-  /** As ApiVersions says; below `minVersion` where clients expect to see it. */
+  /** The minimum that ApiVersions reports. It is below `minVersion` if clients expect to see a lower one. */
   readonly advertisedMinVersion: number
-  /** What the requester must be allowed to do. */
+  /** The ACL operations that the API checks. */
   readonly needs: Needs
-  /** As `Message.read` of a request of which only the beginning is here. */
+  /** Validates a partly received request by decoding as much of it as has arrived. */
   examine(beginning: Reader, version: number): void
-  /** `body`: stands behind the request's header. */
+  /** Decodes and handles a request. `body` is positioned after the request header. */
   start(context: RequestContext, correlationId: number, body: Reader, listening: Listening): Handling
 }
 
-/** What a connection says of itself with each request. */
+/** The connection's state, passed with each request. */
 export interface RequestOrigin extends Pick<
   RequestContext,
   | 'principal'
@@ -96,11 +96,11 @@ export interface RequestOrigin extends Pick<
   | 'onKeyedProduce'
   | 'onConnectionClosed'
 > {
-  /** Called when a request that was not accepted at its start is accepted, ahead of its answer. */
+  /** Called when a request that was not accepted immediately becomes accepted, before it completes. */
   readonly onAccepted?: (() => void) | undefined
-  /** When the request was here, by the monotonic clock. */
+  /** Monotonic time at which the request arrived. */
   readonly arrivedMs: number
-  /** Undefined: it is held to no quotas. */
+  /** Undefined if no quotas apply. */
   readonly limits: LimitsOfUser | undefined
 }
 
@@ -114,9 +114,9 @@ interface ApiSchemas<Request, Response> {
 }
 
 /**
- * Only Produce and WriteLinked carry records. The largest of the others name every partition of the cluster (50,000 by default, topic
- * names of up to 249 bytes): a few MB. Decoding makes objects of them, many times their size, so they are bounded here,
- * whatever `socket.request.max.bytes` allows.
+ * The size limit for all APIs except Produce and WriteLinked, which carry records. The largest other requests list every partition of
+ * the cluster (50,000 by default, topic names of up to 249 bytes) and take a few MB. Decoding multiplies their size in memory, so
+ * this limit applies regardless of `socket.request.max.bytes`.
  */
 const REQUEST_BYTES_MAX_BUT_PRODUCE = 8 * 1024 * 1024
 
@@ -131,7 +131,7 @@ export function served<Request, Response>(
 ): ServedApi {
   const needed = typeof needs === 'object' && 'request' in needs ? needs.request : undefined
   const findErrors = errorFinder(api.response.node)
-  // Of one response at a time: a function for each would cost more than the looking.
+  // Reused for every response, because allocating a closure each time would cost more than the search for errors.
   const errors: number[] = []
   const note = (code: number): void => void errors.push(code)
   return {
@@ -201,7 +201,7 @@ export function served<Request, Response>(
   }
 }
 
-/** Tells the client how long to wait, and the connection for how long not to read. */
+/** Applies quotas: sets the throttle time in the response, and tells the connection how long to stay muted. */
 function charged<Response>(
   charge: RequestCharge,
   outcome: Outcome<Response>,
@@ -211,7 +211,7 @@ function charged<Response>(
   charge.resume()
   const throttleMs = charge.settle({ hasResponse: outcome !== NO_REPLY })
   if (outcome === NO_REPLY) return { ...NO_ANSWER, throttleMs }
-  // Nearly every response has the field; where one has none, the codec leaves it out.
+  // Nearly every response has `throttleTimeMs`; the codec ignores it in the others.
   const answer = encode(throttleMs === 0 ? outcome : { ...outcome, throttleTimeMs: throttleMs })
   charge.end()
   return throttleMs === 0 ? answer : { ...answer, throttleMs }
@@ -227,7 +227,7 @@ function response(chunks: readonly Uint8Array[], redirects: boolean, onSent: (()
   return { kind: 'response', chunks, bytes, throttleMs: 0, redirects, onSent }
 }
 
-/** What a connection gives its requests to. */
+/** The interface through which a connection dispatches its requests. */
 export type RequestTaker = Pick<Dispatcher, 'admit' | 'examine' | 'start'>
 
 export class Dispatcher {
@@ -254,14 +254,14 @@ export class Dispatcher {
   }
 
   /**
-   * Throws ProtocolError where a request of `bytes` that begins so would be refused, before the rest of it is here.
-   * `head`: its first REQUEST_HEAD_BYTES, or more.
+   * Checks a request of size `bytes` before it has fully arrived, and throws ProtocolError if it would be rejected. `head` holds at
+   * least its first REQUEST_HEAD_BYTES.
    */
   admit(head: Uint8Array, bytes: number): void {
     this.#find(decodeRequestHead(head), bytes)
   }
 
-  /** As `admit`, by more of its beginning: random bytes are hardly ever that of a request. */
+  /** Like `admit`, but also decodes the part of the body that has arrived, which random bytes almost never pass. */
   examine(beginning: Uint8Array, bytes: number): void {
     const reader = new Reader(beginning, bytes)
     try {
@@ -272,7 +272,7 @@ export class Dispatcher {
     }
   }
 
-  /** Throws ProtocolError where the connection is to be closed. `respond`: for an answer that is not there at once. */
+  /** Throws ProtocolError if the connection must be closed. `respond` is called only for an asynchronous response. */
   start(frame: Uint8Array, from: RequestOrigin, respond: (answer: Answer) => void): Started {
     const reader = new Reader(frame)
     const header = readRequestHeader(reader)
@@ -280,7 +280,7 @@ export class Dispatcher {
     const api = this.#find(header, frame.length)
     const known = api !== undefined
     const context = {
-      // KIP-511: an ApiVersions request of an unknown version is answered in version 0, whatever it carries.
+      // KIP-511: an ApiVersions request of an unknown version gets a version 0 response, whatever its body.
       version: known ? header.apiVersion : 0,
       versionSupported: known,
       clientId,

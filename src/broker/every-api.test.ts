@@ -1,5 +1,5 @@
-// Random requests of every API in every version that is advertised: each is answered with something that decodes, and none
-// fails unexpectedly. The group APIs go to a double that always fails, so their answers to an unexpected failure are seen too.
+// Sends random requests for every advertised API and version. Each response must decode, and no request may fail unexpectedly. The
+// group APIs use a test double that always fails, which also covers their responses to unexpected failures.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -13,10 +13,10 @@ import { openRig } from './testing/rig.ts'
 
 const REQUESTS_PER_VERSION = 6
 const SIZE = { arrayMin: 0, arrayMax: 3, bytesMax: 40, long: false }
-/** Refused, although advertised: see the Produce handler. */
+/** Lower versions are advertised but rejected; see the Produce handler. */
 const PRODUCE_VERSION_MIN = 3
 
-/** Puts names and ids that exist in the place of some, so that not every request is refused for its topic. */
+/** Replaces some names and ids with real ones, so that not every request fails with an unknown topic. */
 function withRealNames(value: unknown, random: Random, real: { name: string; id: string }): unknown {
   if (Array.isArray(value)) return value.map((item) => withRealNames(item, random, real))
   if (value === null || typeof value !== 'object' || value instanceof Uint8Array) return value
@@ -32,7 +32,7 @@ function withRealNames(value: unknown, random: Random, real: { name: string; id:
   return out
 }
 
-/** What would make the broker wait, answer nothing, or work for long, and is tested elsewhere. */
+/** Overrides fields that would make the broker wait, send no response or work for long. Other tests cover those. */
 function tamed(api: AnyApi, request: Values): Values {
   if (api === APIS.Produce) return { ...request, acks: -1, timeoutMs: 100 }
   if (api === APIS.Fetch || api === APIS.ShareFetch) return { ...request, maxWaitMs: 0 }
@@ -40,7 +40,7 @@ function tamed(api: AnyApi, request: Values): Values {
   return request
 }
 
-test('every API answers random requests of every version', async (t) => {
+test('every API responds to random requests of every version', async (t) => {
   const rig = await openRig({
     configs: { 'chronik.partitions.max': '100', 'chronik.topics.max': '50' },
     groups: { findCoordinator: () => Promise.resolve({ errorCode: 15, errorMessage: null, partition: -1 }) },
@@ -76,7 +76,7 @@ test('every API answers random requests of every version', async (t) => {
   assert.equal(API_VERSIONS_KEY, APIS.ApiVersions.key)
 })
 
-test('where handling a request fails, it is told so in every version', async (t) => {
+test('a handler failure produces an error response in every version', async (t) => {
   let failing = false
   const rig = await openRig({
     wrapController: (controller) =>

@@ -1,4 +1,4 @@
-// Offsets and times beyond 2^53 are legal: `seek(Long.MAX_VALUE)`, or a time in nanoseconds. They lie beyond all that there is.
+// Offsets and timestamps above 2^53 are legal, as in `seek(Long.MAX_VALUE)` or a time in nanoseconds. They lie past the end of any log.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { decodeResponse, encodeRequest } from '../protocol/requests.ts'
 import { fetchRequest, rigFor } from './testing/requests.ts'
 
-/** Stands for Long.MAX_VALUE, which the writer does not take. */
+/** A placeholder for Long.MAX_VALUE, which the encoder rejects. */
 const MARK = 0x01020304050607
 
 function withMax(chunks: readonly Uint8Array[]): Uint8Array {
@@ -18,7 +18,7 @@ function withMax(chunks: readonly Uint8Array[]): Uint8Array {
   return bytes
 }
 
-test('a time beyond all records, however far, is answered', async (t) => {
+test('a lookup succeeds for a timestamp after all records, however large', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   await rig.createTopic('far')
@@ -31,7 +31,7 @@ test('a time beyond all records, however far, is answered', async (t) => {
   assert.deepEqual([answer?.errorCode, answer?.offset], [ErrorCode.NONE, -1])
 })
 
-test('an offset beyond all records, however far, is out of range', async (t) => {
+test('an offset past the log end is out of range, however large', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   await rig.createTopic('far')

@@ -1,10 +1,10 @@
-// What many groups ask of the metadata at once.
+// Batching of metadata catch-up calls from many groups.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { inRounds } from './group-metadata.ts'
 
-test('an answer counts for those alone who asked before its round began, and they share it', async () => {
+test('a result is shared by the callers that arrived before its call began, and by no others', async () => {
   const rounds: ((answer: string) => void)[] = []
   const ask = inRounds(() => new Promise<string>((resolve) => rounds.push(resolve)))
   const first = [ask(), ask()]

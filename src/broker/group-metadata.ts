@@ -1,4 +1,4 @@
-// What the group coordinator asks of the cluster's metadata.
+// The group coordinator's view of the cluster metadata.
 
 import { asLeaderEpoch } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
@@ -46,7 +46,10 @@ export function groupMetadata(controller: MetadataView, host: Pick<LogHost, 'lea
   }
 }
 
-/** One call at a time; who asks while one is out shares the next. Thousands may ask at once while there is no controller. */
+/**
+ * Wraps `call` so that only one runs at a time; callers that arrive meanwhile share the next one. Thousands may call at once while
+ * there is no controller.
+ */
 export function inRounds<T>(call: () => Promise<T>): () => Promise<T> {
   let current: Promise<unknown> = Promise.resolve()
   let next: Promise<T> | undefined
@@ -56,6 +59,6 @@ export function inRounds<T>(call: () => Promise<T>): () => Promise<T> {
     current = round
     return round
   }
-  // A round that failed is its callers' affair, not the next one's.
+  // A failed call rejects only its own callers, and does not affect the next one.
   return () => (next ??= current.then(begin, begin))
 }

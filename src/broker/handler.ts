@@ -1,22 +1,22 @@
-// What a request handler is. It has two stages: it is *accepted* when its place in the order of things is taken, so that the
-// connection may start the next request, and *completed* when its response may be written. Responses leave in request order
-// either way.
+// The contract of request handlers. A request has two stages: it is *accepted* once its order relative to later requests is fixed, so
+// that the connection may start the next one, and *completed* once its response can be written. Responses are always sent in request
+// order.
 
 import type { Requester } from '../security/authorizer.ts'
 import type { Login } from './login/login.ts'
 import type { RequestCharge } from './quotas/request-charge.ts'
 
-/** The request wants no response (acks=0). */
+/** The request gets no response (acks=0). */
 export const NO_REPLY: unique symbol = Symbol('no reply')
-/** The connection is closed instead of answering: how an acks=0 producer learns of an error. */
+/** Closes the connection instead of responding. This is how an acks=0 producer learns of an error. */
 export const CLOSE_CONNECTION: unique symbol = Symbol('close connection')
 
 export type Outcome<Response> = Response | typeof NO_REPLY | typeof CLOSE_CONNECTION
 
-/** Calls one of the two once, later, in a turn of its own: the connection's next request may begin with it. */
+/** Calls `complete` or `fail` exactly once, asynchronously, because the call may start the connection's next request. */
 type Completion<Response> = (complete: (outcome: Outcome<Response>) => void, fail: (error: unknown) => void) => void
 
-/** Accepted already, completed later: the next request of the connection may start. */
+/** A request that is accepted and will complete later. The connection's next request may start. */
 export class Accepted<Response> {
   readonly onceCompleted: Completion<Response>
   constructor(onceCompleted: Completion<Response>) {
@@ -25,21 +25,21 @@ export class Accepted<Response> {
 }
 
 /**
- * A promise is accepted only when it resolves, as Kafka handles the requests of one connection. It may resolve with `Accepted`, for a
- * request that has to wait before it takes its place.
+ * A handler's result. A promise blocks the connection's next request until it resolves, as in Kafka. It may resolve to `Accepted` if
+ * the request has to wait before it can be accepted.
  */
 export type Handled<Response> = Outcome<Response> | Promise<Outcome<Response> | Accepted<Response>> | Accepted<Response>
 
-/** Who asks, and how. */
+/** The client, connection and API version of a request. */
 export interface RequestContext extends Requester {
-  /** The version that the answer is written in: that of the request, but for an ApiVersions request of an unknown one. */
+  /** The response version. It equals the request's, except for an ApiVersions request of an unknown version. */
   readonly version: number
-  /** False only for such an ApiVersions request. */
+  /** False only for an ApiVersions request of an unknown version. */
   readonly versionSupported: boolean
   readonly clientId: string | null
-  /** Undefined where the connection takes no login, or none again. */
+  /** The SASL state. Undefined if the connection needs no authentication or re-authentication. */
   readonly login: Login | undefined
-  /** What it uses of the client's quotas; undefined where it has none. */
+  /** Tracks the request's quota usage. Undefined if no quotas apply. */
   readonly charge: RequestCharge | undefined
   /** When the connection was accepted, by the monotonic clock. */
   readonly connectedAtMs: number
@@ -47,6 +47,6 @@ export interface RequestContext extends Requester {
   readonly isMisrouted: () => boolean
   /** Reports an acknowledged produce request for several partitions, outside a transaction (`produce-coalescer.ts`). */
   readonly onKeyedProduce?: (() => void) | undefined
-  /** Calls back once if the connection closes; returns the function that takes the callback off again. */
+  /** Calls `callback` once if the connection closes. Returns a function that unregisters it. */
   onConnectionClosed(callback: () => void): () => void
 }

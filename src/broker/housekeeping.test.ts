@@ -1,4 +1,4 @@
-// What is due is done in its interval, to each partition, one at a time; what fails is done again; a close ends it.
+// Housekeeping tasks run at their intervals, one partition at a time. Failed tasks are retried, and closing stops them.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -46,7 +46,7 @@ function rig() {
 
 const count = (done: readonly string[], what: string): number => done.filter((one) => one === what).length
 
-test('each kind of work comes in its interval', async () => {
+test('each task runs at its interval', async () => {
   const { time, done, housekeeping } = rig()
   await time.advance(HOUR_MS)
   assert.equal(count(done, 'compact a'), HOUR_MS / 15_000)
@@ -61,7 +61,7 @@ test('each kind of work comes in its interval', async () => {
   assert.deepEqual([done.length, time.timerCount], [before, 0])
 })
 
-test('configs that change count at once', async () => {
+test('a changed interval takes effect at once', async () => {
   const { time, done, config, housekeeping, compactWith } = rig()
   await time.advance(1_000)
   config['log.cleaner.backoff.ms'] = 100
@@ -69,7 +69,7 @@ test('configs that change count at once', async () => {
   housekeeping.configsChanged()
   await time.advance(1_000)
   assert.equal(count(done, 'compact a'), 10)
-  // One that is under way is not begun anew beside itself.
+  // A running task is not started a second time.
   compactWith((pause) => pause().then(() => undefined))
   await time.advance(101)
   config['log.cleaner.backoff.ms'] = 500
@@ -99,14 +99,14 @@ test('logs are compacted one after the other, with pauses, and never twice at on
   assert.deepEqual([count(done, 'compact a'), count(done, 'compact b')], [1, 0])
   await time.advance(200)
   assert.deepEqual([count(done, 'compact a'), count(done, 'compact b')], [1, 1])
-  // The next run is due when this one has ended.
+  // The next run is scheduled only after this one ends.
   await time.advance(15_000)
   assert.equal(count(done, 'compact a'), 1)
   await time.advance(200)
   assert.equal(count(done, 'compact a'), 2)
 })
 
-test('what fails is told, keeps nothing else from being done, and is tried again', async () => {
+test('a failure is logged, blocks no other work, and is retried', async () => {
   const { time, done, log, compactWith } = rig()
   compactWith(() => Promise.reject(new Error('no luck')))
   await time.advance(30_000)
@@ -115,7 +115,7 @@ test('what fails is told, keeps nothing else from being done, and is tried again
   assert.match(String(log.lines[0]?.fields['error']), /no luck/)
 })
 
-test('a compaction that is pausing when the broker closes goes no further', async () => {
+test('a compaction that is paused when the broker closes does not resume', async () => {
   const { time, log, housekeeping, compactWith } = rig()
   let ended: unknown
   compactWith(async (pause) => {
@@ -134,7 +134,7 @@ test('a compaction that is pausing when the broker closes goes no further', asyn
   assert.equal(time.timerCount, 0)
 })
 
-test('while the disk is full, partitions make room again and again', async () => {
+test('while the disk is full, partitions repeatedly try to free space', async () => {
   const { time, done, host, housekeeping } = rig()
   const made = () => done.filter((one) => one.startsWith('room')).length
   await time.advance(20_000)
@@ -156,7 +156,7 @@ test('while the disk of another node is full, retention does not wait for its in
   housekeeping.close()
 })
 
-test('retention that one partition has to wait for, or that fails, keeps no other from it', async () => {
+test('slow or failing retention on one partition does not block the others', async () => {
   const time = new FakeClock()
   const done: string[] = []
   const log = new FakeLogger('error')
@@ -190,14 +190,14 @@ test('retention that one partition has to wait for, or that fails, keeps no othe
   await time.advance(12_000)
   assert.deepEqual(done, ['stuck', 'failing', 'fine'])
   assert.match(String(log.lines[0]?.fields['error']), /no luck/)
-  // The one that waits is not asked again.
+  // The partition whose retention is still running is skipped.
   await time.advance(10_000)
   assert.deepEqual(done, ['stuck', 'failing', 'fine', 'failing', 'fine'])
   housekeeping.close()
   assert.equal(time.timerCount, 0)
 })
 
-test('thousands of partitions with nothing to do leave others their turns', async () => {
+test('a pass over thousands of idle partitions yields to the event loop', async () => {
   const time = new FakeClock()
   let looked = 0
   const partition = {

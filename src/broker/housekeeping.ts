@@ -1,5 +1,4 @@
-// What a broker does now and then: deletes what is past retention, compacts what is to be compacted, forgets producers that are gone,
-// keeps the state of the others for the next start, and makes room on a full disk.
+// The broker's periodic tasks: retention, compaction, producer id expiry, producer state snapshots, and freeing space on a full disk.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { stackOfError } from '../base/error-text.ts'
@@ -11,25 +10,25 @@ import type { LogHost } from '../replicated-log/replicated-log.ts'
 /** Kafka's `producer.id.expiration.check.interval.ms`. */
 const PRODUCER_CHECK_MS = 600_000
 const SNAPSHOT_CHECK_MS = 30_000
-/** While the disk is full, clients wait. What storage did for room shows before the next time. */
+/** Short because clients wait while the disk is full, but long enough for the previous attempt to take effect. */
 const ROOM_CHECK_MS = 10_000
-/** However small `log.cleaner.backoff.ms` is. */
+/** The lower bound for `log.cleaner.backoff.ms`. */
 const COMPACTION_CHECK_MS_MIN = 10
-/** After each piece that compaction reads: requests and heartbeats share the event loop with it. */
+/** Compaction pauses after each chunk that it reads, because it shares the event loop with requests and heartbeats. */
 const COMPACTION_PAUSE_MS = 5
-/** A partition's log start moves once a majority has it, which may take as long as its followers have no room. */
+/** The longest wait for one partition. Moving its log start needs a majority, which may stall while followers have no disk space. */
 const DONE_WAIT_MS_MAX = 1_000
-/** Most have nothing to do and are done at once: after so many, others have their turn. */
+/** Most partitions have nothing to do and finish at once, so yield to the event loop after this many. */
 const PARTITIONS_PER_TURN = 200
 
-/** What is done to a partition. */
+/** The parts of a partition that housekeeping uses. */
 type Kept = Pick<Partition, 'applyRetention' | 'checkpoint' | 'compact' | 'isCompacted' | 'makeRoom'> & {
   readonly producers: Pick<Partition['producers'], 'expire'>
 }
 
 interface HousekeepingServices {
   readonly env: Pick<Env, 'timers' | 'log'>
-  /** In force now: some may change while the node runs. */
+  /** The active configs, some of which can change at runtime. */
   readonly config: Pick<
     BrokerConfigs,
     'log.cleaner.backoff.ms' | 'log.retention.check.interval.ms' | 'producer.id.expiration.ms'
@@ -38,7 +37,7 @@ interface HousekeepingServices {
   readonly host: Pick<LogHost, 'storageFull' | 'peerStorageFull'>
 }
 
-/** What is done again and again. */
+/** A periodic task. */
 interface Chore {
   readonly intervalMs: () => number
   readonly run: () => Promise<void>
@@ -50,7 +49,7 @@ export class Housekeeping {
   readonly #services: HousekeepingServices
   readonly #chores: readonly Chore[]
   readonly #timers = new Set<Timer>()
-  /** Whose retention is under way. */
+  /** Partitions whose retention is in progress. */
   readonly #retaining = new Set<Kept>()
   readonly #makingRoom = new Set<Kept>()
   #closed = false
@@ -86,7 +85,7 @@ export class Housekeeping {
     for (const chore of this.#chores) this.#schedule(chore)
   }
 
-  /** To call when configs changed: a new interval counts at once, not only after the old one has passed. */
+  /** Call after a config change, so that a new interval applies at once instead of after the old one has elapsed. */
   configsChanged(): void {
     for (const chore of this.#chores) {
       const { next } = chore
@@ -132,7 +131,7 @@ export class Housekeeping {
     if (storageFull || peerStorageFull) await this.#applyRetention()
   }
 
-  /** One after the other; none waits long for one before it, nor is kept from it by one that fails. */
+  /** Runs `act` on each partition in sequence. A slow partition delays the next only briefly, and a failure does not stop the rest. */
   async #toEach(underWay: Set<Kept>, act: (partition: Kept) => Promise<unknown>): Promise<void> {
     const failures: unknown[] = []
     for await (const partition of this.#inTurns()) {
@@ -146,7 +145,7 @@ export class Housekeeping {
     if (failures.length > 0) throw failures[0]
   }
 
-  /** Until this closes. */
+  /** Iterates over the partitions, yielding to the event loop regularly. Stops on close. */
   async *#inTurns(): AsyncIterable<Kept> {
     let seen = 0
     for (const partition of [...this.#services.partitions.all()]) {
@@ -167,7 +166,7 @@ export class Housekeeping {
     this.#timers.delete(timer)
   }
 
-  /** One log at a time; one that can't be compacted does not keep the others from it. */
+  /** Compacts one log at a time. A failure does not stop the others. */
   async #compact(): Promise<void> {
     const failures: unknown[] = []
     for await (const partition of this.#inTurns()) {

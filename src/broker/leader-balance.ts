@@ -1,5 +1,5 @@
-// Leaderships go where they belong, by transfer, a few at a time: back to the first replica of their partition once it can take
-// them (Kafka's `auto.leader.rebalance.enable`), and away from a node that is being drained. Each node moves what it leads itself.
+// Rebalances leaders by leadership transfer, a few at a time: back to each partition's preferred replica once it is eligible (Kafka's
+// `auto.leader.rebalance.enable`), and away from a node that is being drained. Each node moves only the partitions that it leads.
 
 import type { NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
@@ -8,10 +8,10 @@ import { groupOf } from '../controller/reassignment/groups.ts'
 import { type Logger, type Timer, TIMER_MS_MAX, type Timers } from '../env/env.ts'
 import type { LogHost, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 
-/** While it is being drained. */
+/** The check interval while this node is being drained. */
 const DRAIN_CHECK_MS = 1_000
 const AT_ONCE_MAX = 4
-/** Most stay where they are, which is seen at once: after so many, others have their turn. */
+/** Most logs need no transfer and finish at once, so yield to the event loop after this many. */
 const LOGS_PER_TURN = 200
 
 export interface LeaderBalanceOptions {
@@ -90,7 +90,7 @@ export class LeaderBalance {
     return false
   }
 
-  /** Who should lead instead of this node, in order; none: it may stay. */
+  /** The nodes that should lead instead of this one, best first. Empty if leadership should stay here. */
   #targets(log: ReplicatedLog): readonly NodeId[] {
     const { host, metadata } = this.#options
     const { draining } = metadata.image
@@ -99,7 +99,7 @@ export class LeaderBalance {
     if (draining.has(host.nodeId)) return inSync.filter(able)
     if (log.id === METADATA_LOG_ID) return []
     if (!metadata.brokerConfigs()['auto.leader.rebalance.enable']) return []
-    // The order in the group's own configuration is that of its last change; a reassignment may have reordered the replicas since.
+    // Take the order from the metadata, because a reassignment may have reordered the replicas since the last Raft configuration change.
     const group = groupOf(metadata.image, log.id)
     if (group === undefined || group.reassignment !== undefined) return []
     const preferred = group.voters[0]?.nodeId

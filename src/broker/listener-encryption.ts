@@ -1,4 +1,4 @@
-// What a listener that encrypts is given: certificates, and who clients are by theirs.
+// The TLS setup of a listener: its certificates, and the mapping from client certificates to principals.
 
 import type { NetListener } from '../env/network.ts'
 import type { ListenTls } from '../env/tls.ts'
@@ -6,8 +6,8 @@ import type { Principal } from '../security/principal.ts'
 
 export interface ListenerEncryption {
   readonly tls: Omit<ListenTls, 'onRefused'>
-  /** Who shows this certificate (in DER, and vouched for); undefined: its name says nobody. */
+  /** The principal for a verified client certificate in DER. Undefined if no mapping rule matches its name. */
   principalOf(certificate: Uint8Array): Principal | undefined
-  /** From here on the listener can be given new certificates. */
+  /** Called once the port is bound. From then on the listener's certificates can be replaced. */
   onListening(listener: NetListener): void
 }

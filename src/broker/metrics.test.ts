@@ -1,4 +1,4 @@
-// What a broker counts of its clients' requests, and reads of its partitions.
+// The broker's request and partition metrics.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -37,14 +37,14 @@ test('requests are counted by API, with their errors, bytes and times', async (t
   assert.ok(stages > 0 && stages <= whole.sum + 1e-9, `${stages} of ${whole.sum}`)
 })
 
-test('topics and partitions tell what passed, and where they are', async (t) => {
+test('topics and partitions report their traffic and their offsets', async (t) => {
   const { metrics, host, broker, ...rig } = await rigFor(t)
   const client = await rig.connect()
   await rig.createTopic('orders', { partitions: 2, configs: { 'min.insync.replicas': '2' } })
   const batch = batchOf(['a', 'b', 'c'])
   const { length } = batch
   await produce(client, 'orders', batch, { acks: 1, index: 1 })
-  // A long poll looks several times, and is given the records once.
+  // A long poll reads several times, but its records are counted once.
   const waiting = client.send(APIS.Fetch, 11, {
     ...fetchRequest('orders', 0, { maxWaitMs: 100, minBytes: 100_000, partitions: [0, 1] }),
   })
@@ -69,7 +69,7 @@ test('topics and partitions tell what passed, and where they are', async (t) => 
   assert.equal(metrics.sum('chronik_connections', { listener: 'PLAINTEXT' }), 2)
 })
 
-test('refused clients show, and those that were kept from sending for want of room', async (t) => {
+test('metrics show refused connections, and clients paused by a memory limit', async (t) => {
   const { metrics, host, broker, ...rig } = await rigFor(t, {
     configs: { 'max.connections': '2', 'queued.max.requests': '2', 'chronik.inflight.bytes.max': '2000' },
   })
@@ -86,7 +86,7 @@ test('refused clients show, and those that were kept from sending for want of ro
   log.autoCommit = false
   const large = batchOf(['x'.repeat(2000)])
   const answers = [1, 2].map(() => produce(client, 'orders', large))
-  // Also where the requests take their time to arrive.
+  // Long enough even if the requests arrive slowly.
   await sleep(250)
   log.autoCommit = true
   log.commit()

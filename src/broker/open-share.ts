@@ -97,7 +97,7 @@ function shareCluster(options: OpenShareOptions): ShareCluster {
   }
 }
 
-/** Another share partition may have been faster. */
+/** Treats an existing topic as success, because another share partition may have created it first. */
 function creationOutcome({ errorCode, errorMessage }: CommandResult): ShareOutcome {
   if (errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return SHARE_SUCCESS
   return { errorCode: errorCode as ErrorCode, errorMessage }

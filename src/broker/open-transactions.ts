@@ -35,7 +35,7 @@ export function openTransactions(parts: Parts): TransactionCoordinator {
   return coordinator
 }
 
-/** A backup may end inside transactions, which become orphans when the restore of their topic ends. */
+/** True if the change completes a topic's restore. A backup may end inside transactions, which then become orphans. */
 export function endsRestore({ before, topicsChanged }: MetadataChange): boolean {
   return topicsChanged.some((topic) => isBeingRestored(before.topicsById.get(topic.id)) && !isBeingRestored(topic))
 }

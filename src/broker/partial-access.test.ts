@@ -1,4 +1,4 @@
-// Who may have some of what a request names, or of what there is, gets that, and learns nothing of the rest.
+// A partly authorized request returns the authorized resources, and reveals nothing about the rest.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -13,13 +13,13 @@ import { batchOf, fetchRequest, produce, rigFor } from './testing/requests.ts'
 
 const REFUSED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
 
-/** Everything with what is called so, nothing with the cluster. */
+/** Allows every operation on resources with this name, and none on the cluster. */
 const only =
   (...names: readonly string[]): Rule =>
   (_operation, resource, name) =>
     resource !== AclResource.cluster && names.includes(name)
 
-test('lists leave out what the requester may not know; by its id, its name is not told', async (t) => {
+test('lists omit unauthorized resources, and a lookup by id does not reveal the name', async (t) => {
   const { rig, authorizer, client } = await accessRig(t)
   const id = await rig.createTopic('hidden')
   authorizer.may = only('there', 'mine')
@@ -41,7 +41,7 @@ test('lists leave out what the requester may not know; by its id, its name is no
     groups.map(({ groupId }) => groupId),
     ['mine'],
   )
-  // With the name of an id the requester learns no more than that it may not delete it.
+  // Deleting by id returns only the authorization error, not the topic's name.
   const deletion = {
     topics: [
       { topicId: id, name: null },
@@ -59,7 +59,7 @@ test('lists leave out what the requester may not know; by its id, its name is no
   )
 })
 
-test('what a group committed is told and taken for the topics that the requester may use', async (t) => {
+test('offsets are fetched and committed only for authorized topics', async (t) => {
   const { rig, authorizer, client } = await accessRig(t)
   const id = await rig.createTopic('hidden')
   authorizer.may = only('there', 'g', 'mine')
@@ -88,7 +88,7 @@ test('what a group committed is told and taken for the topics that the requester
   ])
 })
 
-test('a topic that the requester may not create, or see the configs of', async (t) => {
+test('topic creation without the Create or DescribeConfigs ACL', async (t) => {
   const { rig, authorizer, client } = await accessRig(t)
   const { create, describeConfigs } = AclOperation
   authorizer.may = (operation) => operation !== create
@@ -103,7 +103,7 @@ test('a topic that the requester may not create, or see the configs of', async (
   assert.deepEqual([created?.numPartitions, created?.configs], [-1, []])
 })
 
-test('the operations that are told are those that the requester may do', async (t) => {
+test("the reported authorized operations match the requester's ACLs", async (t) => {
   const { authorizer, client } = await accessRig(t)
   const { read, describe } = AclOperation
   authorizer.may = (operation) => operation === read || operation === describe
@@ -120,7 +120,7 @@ test('the operations that are told are those that the requester may do', async (
   assert.equal(await told(), 0)
 })
 
-test('a fetch that waits tells nothing more once the right to read is gone', async (t) => {
+test('a waiting fetch returns no more data once its Read ACL is revoked', async (t) => {
   const { authorizer, client } = await accessRig(t)
   const waiting = client.send(APIS.Fetch, 11, fetchRequest('there', 0, { maxWaitMs: 60_000 }))
   while (authorizer.requesters.length === 0) await new Promise((resolve) => setImmediate(resolve))
@@ -131,10 +131,10 @@ test('a fetch that waits tells nothing more once the right to read is gone', asy
   assert.equal((await produced).errorCode, 0)
 })
 
-test('what the node has not heard of yet takes the same rights', async (t) => {
+test('resources that this node does not know yet need the same ACLs', async (t) => {
   const authorizer = new Recorder()
   const contexts: GroupRequestContext[] = []
-  /** Of this node, which stays behind. */
+  /** This node's metadata image, which is kept stale. */
   let image: MetadataView['image'] | undefined
   const rig = await rigFor(t, {
     authorizer,

@@ -1,4 +1,4 @@
-// What a node tells of the partitions that it has replicas of. Nothing is kept for it: the values are read where they are.
+// Metrics for this node's replicas. They keep no state: the values are read from the partitions at scrape time.
 
 import { minInSyncOf } from '../base/config/topic-configs.ts'
 import type { Metrics, Pause, Series } from '../base/metrics/registry.ts'
@@ -11,7 +11,7 @@ interface Parts {
   readonly cluster: ClusterView
 }
 
-/** Partitions that are looked at before others have their turn. */
+/** How many partitions to read before yielding to the event loop. */
 const PARTITIONS_PER_TURN = 200
 
 export function declarePartitionMetrics(metrics: Metrics, parts: Parts): void {

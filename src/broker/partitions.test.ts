@@ -1,4 +1,4 @@
-// The partitions of a node follow the metadata: opened, tried again, configured, dropped; topics by id.
+// A node's partitions follow the metadata: opening, retries, configs, deletion, and lookup by topic id.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -11,7 +11,7 @@ import { LogHostDouble, type ReplicatedLogDouble } from '../replicated-log/testi
 import { StoreError } from '../storage/store.ts'
 import { Partitions } from './partitions.ts'
 
-/** Opens when the test says so. */
+/** A log host whose opens complete only when the test allows it. */
 class SlowHost extends LogHostDouble {
   failures = 0
   slow = false
@@ -75,7 +75,7 @@ async function setUp(onTurn = (): void => {}) {
   return { controller, time, host, partitions, groupEvents, create, remove }
 }
 
-test('what was there before the start and what comes after it is opened', async () => {
+test('partitions created before and after startup are opened', async () => {
   const { partitions, create, host } = await setUp()
   const before = await create('before', 2)
   await partitions.start()
@@ -90,7 +90,7 @@ test('what was there before the start and what comes after it is opened', async 
   assert.equal(spec?.id, logIdOf(before, 0))
 })
 
-test('a topic of thousands of partitions comes and goes in many turns', async () => {
+test('a topic with thousands of partitions is opened and deleted over many event loop turns', async () => {
   const COUNT = 2_000
   const PER_TURN_MAX = 500
   let inTurn = 0
@@ -125,7 +125,7 @@ test('a topic of thousands of partitions comes and goes in many turns', async ()
   assert.ok(most <= PER_TURN_MAX, `${most} partitions were closed in one turn`)
 })
 
-test('an open that fails is tried again', async () => {
+test('a failed open is retried', async () => {
   const { partitions, create, host, time } = await setUp()
   await partitions.start()
   host.failures = 2
@@ -172,7 +172,7 @@ test('configs reach the partition and its log', async () => {
   assert.equal(host.configured.get(logIdOf(topic, 0))?.segmentBytes, 1_000_000)
 })
 
-test('the group coordinator hears of its partitions and of deleted topics', async () => {
+test('the group coordinator is notified of its partitions and of deleted topics', async () => {
   const { partitions, create, remove, groupEvents, controller, time } = await setUp()
   await partitions.start()
   const created = controller.autoCreateTopics([OFFSETS_TOPIC])

@@ -1,5 +1,5 @@
-// The partitions of this node. It follows the metadata image: it opens, configures and deletes the local replicas, and finds them for
-// the handlers. A topic is known by its id, so that one deleted and created again under its name is another one.
+// The partitions of this node. Follows the metadata image to open, configure and delete the local replicas, and looks them up for the
+// handlers. Topics are keyed by id, so a topic that is recreated under the same name is a different topic.
 
 import type { TopicConfigs } from '../base/config/topic-configs.ts'
 import type { LeaderEpoch, NodeId } from '../base/brand.ts'
@@ -23,27 +23,27 @@ import { mayDeleteReplica } from '../raft/removal.ts'
 import type { RemoteLog } from '../replicated-log/remote-log.ts'
 import type { LogHost, LogSpec, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 
-/** How long after a failed open (a full disk) it is tried again. */
+/** The delay before retrying a failed open, for example on a full disk. */
 const RETRY_MS = 1000
-/** One request may create or delete thousands of partitions, each in a fraction of a millisecond: heartbeats have to come through. */
+/** Paces opens and deletions so that heartbeats get through. One request may cause thousands, each taking a fraction of a millisecond. */
 const LOG_CHANGES = { begunPerTurn: 50, underWay: 2000 }
-/** Of one topic: where it has thousands, even to queue what is to be done with their logs takes a while. */
+/** How many partitions of one topic to enqueue per event loop turn. With thousands, even enqueueing takes a while. */
 const QUEUED_PER_TURN = 500
-/** Partitions that rebuild their producer state at once. */
+/** How many partitions may rebuild their producer state concurrently. */
 const REBUILDS_MAX = 4
 
 interface LocalTopic {
   image: TopicImage
   config: TopicConfigs
   deleted: boolean
-  /** By index; undefined where the replica is another node's, or not open yet. */
+  /** By partition index. Undefined if this node has no replica, or it is not open yet. */
   readonly partitions: (Partition | undefined)[]
   readonly opening: Set<Promise<void>>
   /** Indexes whose replica is being opened or removed. */
   readonly busy: Set<number>
 }
 
-/** Where a log's records are that have gone from this node's disk. */
+/** Returns the tiered storage part of a log, which holds the records that are no longer on local disk. */
 export type RemoteLogOf = (log: ReplicatedLog) => RemoteLog
 
 /** A coordinator, which keeps its state in the replicas of an internal topic that are on this node. */
@@ -57,7 +57,7 @@ export interface PartitionsOptions {
   readonly nodeId: NodeId
   readonly host: LogHost
   readonly metadata: MetadataView
-  /** Told of the partitions of `__consumer_offsets` that are here, and of topics that are gone. */
+  /** Notified of the local `__consumer_offsets` partitions and of deleted topics. */
   readonly groups: Pick<GroupCoordinatorControl, 'addPartition' | 'removePartition' | 'onTopicsDeleted'>
   /** Absent where this node has no object store. */
   readonly olderRecordsOf?: RemoteLogOf | undefined
@@ -99,7 +99,7 @@ export class Partitions {
     return isInternal ? this.#owners.get(name) : undefined
   }
 
-  /** Follows the image from now on; resolves when every partition that it has on this node is open. */
+  /** Starts following the metadata image. Resolves once every partition assigned to this node is open. */
   async start(): Promise<void> {
     this.#stopListening = this.#metadata.onChange((change) => this.#onChange(change))
     for (const topic of this.#metadata.image.topics.values()) this.#add(topic)
@@ -110,7 +110,7 @@ export class Partitions {
     return this.#byName.get(topic)?.partitions[index]
   }
 
-  /** Undefined where there is none or it is not open. */
+  /** Undefined if the partition has no open replica on this node. */
   getById(topicId: string, index: number): Partition | undefined {
     return this.#byId.get(topicId)?.partitions[index]
   }
@@ -124,7 +124,7 @@ export class Partitions {
     for (const topic of this.#byId.values()) yield* openOf(topic)
   }
 
-  /** Those on this node, by the name of their topic. */
+  /** The open local partitions, grouped by topic name. */
   *byTopic(): Iterable<{ readonly topic: string; readonly partitions: readonly Partition[] }> {
     for (const topic of this.#byId.values()) {
       const partitions = openOf(topic)
@@ -132,14 +132,14 @@ export class Partitions {
     }
   }
 
-  /** Resolves when the partitions on this node of those of the topics that exist have been opened, or it failed for now. */
+  /** Resolves once the topics' local partitions are open or have failed to open for now. Unknown topics are ignored. */
   async whenOpen(topics: Iterable<string>): Promise<void> {
     const opening: Promise<void>[] = []
     for (const name of topics) opening.push(...(this.#byName.get(name)?.opening ?? []))
     await Promise.all(opening)
   }
 
-  /** Lets go of the logs, which stay open; call it before the log host is closed. */
+  /** Closes the partitions but leaves their logs open. Call it before closing the log host. */
   close(): void {
     this.#closed = true
     this.#stopListening?.()
@@ -208,7 +208,7 @@ export class Partitions {
     void this.#dropEach(topic)
   }
 
-  /** Nobody finds them any more, so that those that take further turns may be closed later. */
+  /** Closes and drops a deleted topic's replicas. This may span event loop turns, because lookups no longer find them. */
   async #dropEach({ image, partitions, busy }: LocalTopic): Promise<void> {
     // Those still opening see `deleted` and drop their log themselves.
     const open = partitions.filter((partition) => partition !== undefined)
@@ -221,7 +221,7 @@ export class Partitions {
       partition.close()
       this.#drop(image, partition.index)
     }
-    // These may have left a tombstone here.
+    // Partitions that were reassigned may have left a tombstone here.
     for (const { index } of moved) if (!busy.has(index)) this.#drop(image, index)
   }
 
@@ -235,7 +235,7 @@ export class Partitions {
     if (from < to) this.#whileOpening(topic, this.#openEach(topic, from, to))
   }
 
-  /** Begins with some at once, and with the others in further turns. */
+  /** Starts opening the first partitions at once, and the rest in later event loop turns. */
   async #openEach(topic: LocalTopic, from: number, to: number): Promise<void> {
     const opening: Promise<void>[] = []
     for (let index = from; index < to; index++) {
@@ -269,7 +269,7 @@ export class Partitions {
     return isWanted ? this.#open(topic, index) : undefined
   }
 
-  /** The proof that the open replica may be deleted (law R7): the epoch of a recorded configuration without it. */
+  /** Proof that the open replica may be deleted (law R7): the epoch of a recorded configuration that excludes it, or undefined. */
   #removalEpoch({ image, partitions }: LocalTopic, index: number): LeaderEpoch | undefined {
     const epoch = image.partitions[index]?.membership?.epoch
     const log = partitions[index]?.log
@@ -280,7 +280,7 @@ export class Partitions {
   async #remove(topic: LocalTopic, index: number): Promise<void> {
     topic.busy.add(index)
     try {
-      // A tombstone needs the level, and the directory follows the metadata a moment later.
+      // A tombstone needs this feature level, which the data directory adopts shortly after the metadata.
       if (this.#host.formatLevel < Level.MEMBERSHIP) return this.#reconcileLater(topic, index)
       await this.#logChanges.run(() => this.#removeIfProven(topic, index))
     } catch (error) {
@@ -290,7 +290,7 @@ export class Partitions {
     this.#reconcileAgain(topic, index)
   }
 
-  /** The log and the metadata may have changed while this waited for its turn. */
+  /** Checks again before removing, because the log and the metadata may have changed while this was queued. */
   async #removeIfProven(topic: LocalTopic, index: number): Promise<void> {
     const epoch = this.#closed || topic.deleted ? undefined : this.#removalEpoch(topic, index)
     if (epoch === undefined) return
@@ -301,7 +301,7 @@ export class Partitions {
     await this.#host.remove(partition.log.id, epoch)
   }
 
-  /** After an open or a removal, during which the metadata may have changed. */
+  /** Call after an open or a removal, during which the metadata may have changed. */
   #reconcileAgain(topic: LocalTopic, index: number): void {
     topic.busy.delete(index)
     const opening = this.#reconcile(topic, index)
@@ -364,7 +364,7 @@ export class Partitions {
     this.#env.log.error(message, { topic: name, partition, error: stackOfError(error) })
   }
 
-  /** Law R7: a descriptor names the initial voters only. Empty replicas that took the present ones for it could elect each other. */
+  /** Law R7: the spec names only the initial voters. Empty replicas that started from the current voters could elect each other. */
   #specOf({ image, config }: LocalTopic, index: number): LogSpec {
     const { initial, epoch } = membershipOf(image.partitions[index]!)
     return {
@@ -391,7 +391,7 @@ function openOf({ partitions }: LocalTopic): Partition[] {
 function logConfigOf(config: TopicConfigs): LogSpec['config'] {
   return {
     segmentBytes: config['segment.bytes'],
-    // What is compacted must be in a sealed segment by then (Kafka's LogConfig.maxSegmentMs).
+    // Records must be in a sealed segment by their compaction deadline (Kafka's LogConfig.maxSegmentMs).
     segmentMs: config['cleanup.policy'].includes('compact')
       ? Math.min(config['segment.ms'], config['max.compaction.lag.ms'])
       : config['segment.ms'],

@@ -1,4 +1,4 @@
-// What a request that was answered leaves in memory.
+// What a Produce request keeps in memory after its response.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -10,7 +10,7 @@ import { awaitFollowers } from './testing/rig.ts'
 
 const MIB = 1024 * 1024
 
-test('a produce that was given up holds its bytes no longer, though its commit is still open', async (t) => {
+test('a timed-out produce releases its bytes although its commit is still pending', async (t) => {
   setFlagsFromString('--expose-gc')
   const gc = runInNewContext('gc') as () => void
   const rig = await rigFor(t)

@@ -1,5 +1,5 @@
-// Producer ids for this node's idempotent producers. The controller gives them in blocks (KIP-730), so that most requests
-// need nobody; what is left of a block at a restart is lost, which costs nothing.
+// Producer ids for this node's idempotent producers. The controller allocates them in blocks (KIP-730), so most requests are served
+// locally. The rest of a block is lost on restart, which is harmless.
 
 import type { ControllerCommands } from '../controller/command-table.ts'
 import type { MetadataImage } from '../controller/metadata/metadata-image.ts'
@@ -26,7 +26,7 @@ export class ProducerIds {
 
   async next(): Promise<ProducerIdGiven> {
     if (isBeforeLeap(this.#end, this.#controller.image.nextProducerId)) this.#next = this.#end
-    // Others may empty a new block before it is this request's turn.
+    // Other requests may use up a new block before this one resumes.
     while (this.#next === this.#end) {
       this.#allocating ??= this.#allocate()
       const error = await this.#allocating
@@ -35,7 +35,7 @@ export class ProducerIds {
     return { kind: 'given', producerId: this.#next++ }
   }
 
-  /** From here on no id below is given. */
+  /** Ensures that no id below `usedBelow` is assigned from now on. */
   async leapOver(usedBelow: number): Promise<ErrorCode> {
     if (usedBelow > USED_BELOW_MAX) return ErrorCode.INVALID_REQUEST
     const { errorCode } = await this.#controller.allocateProducerIds({ usedBelow })
@@ -47,8 +47,8 @@ export class ProducerIds {
       // Producers of a lost cluster may still be running, with the ids that it assigned.
       const usedBelow = producerIdFloor(this.#controller.image.clusterId)
       const { errorCode, first, count } = await this.#controller.allocateProducerIds({ usedBelow })
-      // Clients retry on this whatever kept the block from being given. (Kafka says it too. On COORDINATOR_NOT_AVAILABLE a Java
-      // producer looks for the coordinator of the transactional id that it does not have, which throws in its sender thread.)
+      // Whatever the cause, return this code, as Kafka does, because clients retry it. On COORDINATOR_NOT_AVAILABLE a Java producer
+      // would look up the coordinator of its null transactional id, which throws in its sender thread.
       if (errorCode !== ErrorCode.NONE) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
       this.#next = first
       this.#end = first + count

@@ -13,7 +13,7 @@ const RATES = {
 
 type Metadata = Pick<MetadataView, 'image' | 'brokerConfigs' | 'topicConfigs'>
 
-/** A list may name thousands of replicas, and is searched for every throttled append. */
+/** Caches a set for each replica list, because a list may name thousands of replicas and is searched for every throttled append. */
 type Indexes = WeakMap<readonly string[], ReadonlySet<string>>
 
 export function throttleConfigOf(metadata: Metadata, self: NodeId): ThrottleConfig {

@@ -1,5 +1,5 @@
-// What is counted of requests, by API. A request is counted once its response is written, or there will be none; its time
-// runs from the arrival of its last byte, so a fetch's includes its wait for records.
+// Request metrics by API. A request is counted once its response is written, or once it is known to get none. Its duration starts at
+// the arrival of its last byte, so for a fetch it includes the wait for records.
 
 import { assert } from '../base/assert.ts'
 import { SECONDS } from '../base/metrics/buckets.ts'
@@ -9,16 +9,16 @@ import type { Clock } from '../env/env.ts'
 import { PRODUCE_KEY } from '../protocol/api-keys.ts'
 import { errorName } from '../protocol/error-codes.ts'
 
-/** Of a produce: until it is begun, until it is in the log, until it is committed, until its response is written. */
+/** The stages of a produce request, which end when it starts, is appended, is committed and has its response written. */
 type Stages = { readonly [Stage in 'queue' | 'append' | 'commit' | 'respond']: Histogram }
 
-/** Reading the clock at every stage of every request would cost more than all the rest; so many say as much. */
+/** The sampling interval. Reading the clock at every stage of every request would cost more than all other metrics together. */
 const STAGES_EVERY_MS = 1
 
 export class RequestMetrics {
   readonly #clock: Clock
   readonly #byApi: ReadonlyMap<number, ApiMetrics>
-  /** When the last one arrived whose stages are timed. */
+  /** The arrival time of the last sampled request. */
   #stagesTimedMs = -Infinity
 
   constructor(
@@ -71,7 +71,7 @@ export class RequestMetrics {
     )
   }
 
-  /** It is begun now. `bytes`: of its frame. */
+  /** Call when a request starts. `bytes` is the size of its frame. */
   begin(key: number, request: { readonly bytes: number; readonly arrivedMs: number }): CountedRequest {
     const api = this.#byApi.get(key)
     assert(api !== undefined, 'every served API is counted')
@@ -102,7 +102,7 @@ export class ApiMetrics {
   readonly responseBytes: Counter
   readonly duration: Histogram
   readonly stages: Stages | undefined
-  /** For an `ErrorFinder`. */
+  /** Counts an error code. Passed to an `ErrorFinder`. */
   readonly error: (code: number) => void
 
   constructor(api: string, families: Families, stages: Stages | undefined) {
@@ -115,7 +115,7 @@ export class ApiMetrics {
   }
 }
 
-/** One request on its way to its response. */
+/** Tracks the metrics of one in-flight request. */
 export class CountedRequest {
   readonly #api: ApiMetrics
   readonly #bytes: number
@@ -137,7 +137,7 @@ export class CountedRequest {
     return this.#api.error
   }
 
-  /** Its handler has taken it, and perhaps answered it. */
+  /** Call when the handler has returned, whether or not the request has completed. */
   accepted(): void {
     this.#times?.end('append')
   }

@@ -1,4 +1,4 @@
-// Who still finds room where producers wait, and what is left undone where a connection is to be closed.
+// Which requests are still admitted while producers exhaust the memory budget, and which are dropped when a connection must close.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -10,7 +10,7 @@ const turns = async (): Promise<void> => {
   for (let i = 0; i < 50; i++) await new Promise((resolve) => setImmediate(resolve))
 }
 
-test('while produces fill the node and wait for their commit, small requests are served', async (t) => {
+test('small requests are served while uncommitted produces exhaust the memory budget', async (t) => {
   const rig = await rigFor(t, {
     configs: { 'chronik.inflight.bytes.max': '100000' },
     groups: { heartbeat: () => Promise.resolve({ errorCode: 0 }) },
@@ -35,7 +35,7 @@ test('while produces fill the node and wait for their commit, small requests are
   assert.equal(rig.broker.stats().requestBytes, 0)
 })
 
-test('who has not logged in can not take the room of producers', async (t) => {
+test("unauthenticated clients cannot use up the producers' memory budget", async (t) => {
   const rig = await rigFor(t, {
     listeners: ['PLAINTEXT', 'SASL_PLAINTEXT'],
     configs: { 'chronik.inflight.bytes.max': '100000' },
@@ -51,7 +51,7 @@ test('who has not logged in can not take the room of producers', async (t) => {
   assert.notEqual(rig.broker.stats().requestBytes, 0, 'the stranger had to go first')
 })
 
-test('what was sent behind a failed request with acks=0 is not begun', async (t) => {
+test('requests queued behind a failed acks=0 request do not start', async (t) => {
   const rig = await rigFor(t)
   await rig.createTopic('topic')
   const client = await rig.connect()

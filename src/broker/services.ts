@@ -1,4 +1,4 @@
-// What the request handlers work with. One object per broker.
+// The dependencies of the request handlers. One object per broker.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
@@ -18,9 +18,9 @@ import type { TokenSecrets } from './token-secrets.ts'
 
 export interface Services {
   readonly env: Env
-  /** Asked for whatever a request names or would be told of. */
+  /** Checks every resource that a request names or that its response would reveal. */
   readonly authorizer: Authorizer
-  /** In force now: some may change while the node runs. */
+  /** The active configs, some of which can change at runtime. */
   readonly config: BrokerConfigs
   readonly host: LogHost
   readonly controller: MetadataView
@@ -28,9 +28,9 @@ export interface Services {
   readonly transactions: TransactionCoordinator
   readonly cluster: ClusterView
   readonly partitions: Partitions
-  /** When requests in work are answered as timed out. */
+  /** The timeouts of in-flight requests. */
   readonly deadlines: Deadlines
-  /** When fetches that wait for data are answered with what there is. */
+  /** The timeouts of fetches that wait for data, after which they return what they have. */
   readonly longPolls: Deadlines
   readonly share: Share
   readonly registry: RegistryService

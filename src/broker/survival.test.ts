@@ -1,5 +1,5 @@
-// A whole broker over the real storage in the simulated world, killed and cut off its power again and again while an
-// idempotent producer pipelines: what was acknowledged is there afterwards, at its offset, once and in order.
+// Runs a full broker on real storage code in the simulator, with repeated kills and power cuts while an idempotent producer
+// pipelines. Every acknowledged record must survive at its offset, exactly once and in order.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -28,7 +28,7 @@ const RECORDS = 200
 const PORT = 9092
 const IN_FLIGHT = 5
 const PATIENCE_MS = 1500
-/** Between an acknowledgement and the next record, so that the faults find it at work. */
+/** The delay between an acknowledgement and the next record, so that the producer is still running when the faults occur. */
 const THINK_MS = 20
 const TOPIC = 'survivors'
 
@@ -73,7 +73,7 @@ class RetryLater extends Error {}
 /** Sends the records 0, 1, 2, … one batch each, whatever happens to the node. */
 class SteadyProducer {
   readonly #env: Env
-  /** By record. */
+  /** The acknowledged offset of each record. */
   readonly acknowledged: number[] = []
   #client: RawClient | undefined
   #producerId = -1
@@ -90,7 +90,7 @@ class SteadyProducer {
         await this.#connectedRun(await this.#connect())
       } catch (error) {
         if (!(error instanceof RetryLater || error instanceof NetError)) throw error
-        // Lost, refused or late: what is not acknowledged is sent again, in order.
+        // After a disconnect, an error or a timeout, all unacknowledged records are resent in order.
         this.#client?.close()
         this.#client = undefined
         await this.sleep(30)
@@ -99,7 +99,7 @@ class SteadyProducer {
     this.done = true
   }
 
-  /** `offset:value` of every record there is. */
+  /** Returns `offset:value` for every record in the log. */
   async readAll(): Promise<string[]> {
     this.#client = undefined
     const client = await this.#connect()
@@ -157,7 +157,7 @@ class SteadyProducer {
     }
   }
 
-  /** A power cut sends no reset. */
+  /** Adds a timeout, because a power cut sends no TCP reset. */
   #patient<T>(promise: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const timer = this.#env.timers.after(PATIENCE_MS, () => reject(new RetryLater('no answer')))
@@ -171,7 +171,7 @@ async function survive(seed: number): Promise<string> {
   const { chance } = simulation
   const node = simulation.host('node')
   const boot = (): void => {
-    // Of a process that is killed while it starts, nothing settles.
+    // Not awaited, because the promise never settles if the process is killed during startup.
     startNode(node.boot()).catch((error: unknown) => simulation.trace(String(error)))
   }
   boot()
@@ -188,7 +188,7 @@ async function survive(seed: number): Promise<string> {
     simulation.after(1 + chance.below(50), boot)
     simulation.after(60 + chance.below(600), arm)
   }
-  /** The next blow falls in the middle of a disk operation, where there is most to lose. */
+  /** Schedules the next fault for the middle of a disk operation, where most is at risk. */
   const arm = (): void => {
     if (producer.done || faults >= 6) return
     let steps = chance.below(8)
@@ -218,12 +218,12 @@ async function survive(seed: number): Promise<string> {
   return `${simulation.traceHash} ${faults}`
 }
 
-test('what was acknowledged survives kills and power cuts, once and in order', async () => {
+test('acknowledged records survive kills and power cuts, exactly once and in order', async () => {
   let faults = 0
   for (let seed = 0; seed < SEEDS; seed++) faults += Number((await survive(seed)).split(' ')[1])
   assert.ok(faults > SEEDS, `${faults} faults`)
 })
 
-test('a seed decides everything', async () => {
+test('the same seed gives the same run', async () => {
   assert.equal(await survive(3), await survive(3))
 })

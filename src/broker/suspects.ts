@@ -1,5 +1,5 @@
-// A node whose journal was damaged (law R5): what it says while its replicas are suspects, and when all of them are there again, so
-// that what it creates from then on is new.
+// Monitors a node whose journal was damaged (law R5). Logs its suspect replicas, and clears the store's suspect flag once all earlier
+// replicas exist again, so that replicas created from then on count as new.
 
 import type { LogId, NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
@@ -16,7 +16,7 @@ import type { Broker } from './broker.ts'
 
 const CHECK_MS = 1_000
 const SAY_MS = 30_000
-/** Others are asked so much more rarely. */
+/** Other nodes are queried only once per this many checks. */
 const CHECKS_PER_QUESTION = 5
 const NAMED_MAX = 20
 
@@ -37,10 +37,10 @@ export class Suspects {
   #lost: ReadonlySet<LogId> = new Set()
   #checks = 0
   #timer: Timer | undefined
-  /** As it was said last; storage says by itself that all replicas are suspects. */
+  /** The count that was last logged. Storage itself logs at startup that all replicas are suspect. */
   #said: number
   #sinceSaidMs = 0
-  /** The end of the metadata log, when it was first seen to be whole. */
+  /** The end offset of the metadata log when it was first seen to have recovered. */
   #healedTo = Infinity
   #closed = false
 
@@ -50,7 +50,7 @@ export class Suspects {
     this.#groups = new LostGroups({ ...options, calls: options.node.cluster.calls })
   }
 
-  /** Until everything is whole. */
+  /** Starts monitoring, which ends once all replicas have recovered. */
   static watch(options: SuspectsOptions): Suspects {
     const suspects = new Suspects(options)
     suspects.#checkNow()
@@ -62,7 +62,7 @@ export class Suspects {
     this.#timer?.cancel()
   }
 
-  /** Undefined: there are none. */
+  /** Counts the suspect replicas, and those that cannot recover. Undefined if there are no suspects. */
   view(): { readonly replicas: number; readonly stuck: number } | undefined {
     const suspects = suspectsIn(this.#options.store)
     if (suspects.length === 0) return undefined
@@ -102,15 +102,15 @@ export class Suspects {
   }
 
   /**
-   * What had a replica here was created by what the metadata log had committed before: a replica of that log that is whole
-   * again holds it.
+   * True once every replica that this node may have had exists again. All of them were created by committed metadata records, which a
+   * recovered replica of the metadata log contains.
    */
   #allThere(): boolean {
     const { store, controller, log, broker, nodeId } = this.#options
     const stored = store.get(METADATA_LOG_ID)
     if (stored === undefined || stored.durableHardState.term === 0) return false
     if (stored.durableHardState.suspect || stored.hardState.suspect) return false
-    // What it was healed with lies below its end, and may not be known here to be committed yet.
+    // The records that repaired the log lie below its end offset, but may not be known here to be committed yet.
     this.#healedTo = Math.min(this.#healedTo, stored.end.offset)
     const self = { nodeId, directoryId: store.directoryId }
     const { topics, offset } = controller.image
@@ -118,7 +118,7 @@ export class Suspects {
     for (const topic of topics.values()) {
       for (const partition of topic.partitions) {
         const { index } = partition
-        // The group may have made this node a voter by any step that was published, also by one that was withdrawn.
+        // Any published reassignment step, even a withdrawn one, may have made this node a voter.
         const here = hasVoter(holdersOf(membershipOf(partition)), self)
         if (
           here &&

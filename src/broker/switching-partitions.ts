@@ -12,7 +12,7 @@ const ELECTION_MS_MAX = 1_000
 export class SwitchingPartitions {
   readonly #clock: Clock
   readonly #isUp: (node: NodeId) => boolean
-  /** By step: when its partition was first found without a leader. */
+  /** By reassignment step: when its partition was first seen without a leader. */
   readonly #sinceMs = new WeakMap<object, number>()
 
   constructor(clock: Clock, isUp: (node: NodeId) => boolean) {
@@ -20,7 +20,7 @@ export class SwitchingPartitions {
     this.#isUp = isUp
   }
 
-  /** Of a partition without a leader: whether a change of its voters explains that. */
+  /** For a leaderless partition, whether a recent change of voters explains the missing leader. */
   has({ membership }: PartitionImage): boolean {
     const step = membership?.reassignment?.step
     if (membership === undefined || step === undefined) return false

@@ -1,6 +1,6 @@
-// Copying, local release, retention, DeleteRecords, cleaning, new leaders, accepted losses and a store that is away come in any order:
-// every record from the log start on stays on most disks or in the bucket, and after the topic is deleted nothing of it is left there. A
-// seed decides what happens.
+// Seeded random histories of tiered storage: uploads, local deletion, retention, DeleteRecords, cleaning, leader changes, accepted
+// losses and object store outages. Every record from the log start on must stay on a majority of disks or in the object store, and
+// deleting the topic must leave no objects behind.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -52,9 +52,9 @@ class World {
   readonly #register = new TierRegisterDouble()
   readonly #store = new MemoryObjects()
   readonly #nodes: readonly Node[]
-  /** What a node logged as such. */
+  /** Collects the errors that nodes log. */
   readonly #log = new FakeLogger('error')
-  /** Objects with the records that the log has; whatever is lost may make them others. */
+  /** Objects known to match the log. A data loss may invalidate that. */
   readonly #same = new Set<string>()
   #isCutOff = false
   #isDeleted = false
@@ -85,7 +85,7 @@ class World {
       },
       oldest: (wanted) => oldestOf(lists, stateOf(LOG)!.manifest, wanted),
     }
-    // Retention goes by offsets: so old is the newest record.
+    // The clock is the log end offset, so that retention works by offsets.
     const clock = { nowMs: () => this.#group.end, monotonicMs: () => this.#time.clock.nowMs() }
     const metadata: TierMetadata = {
       get tiers() {
@@ -177,7 +177,7 @@ class World {
     assert.equal(this.#time.timerCount, 0, 'timers are left')
   }
 
-  // What happens.
+  // Random events.
 
   async #step(): Promise<void> {
     if (!this.#isCalm && this.#random.chance(0.15)) this.#disturb()
@@ -210,7 +210,7 @@ class World {
       }
     } else if (choice < 55) node.hear()
     else if (choice < 63) {
-      // Two of three hear of everything.
+      // At least two of the three replicas receive everything.
       const unheard = !this.#isCutOff && random.chance(0.4)
       this.#isCutOff ||= unheard && node.replica !== group.leader
       group.elect(node.replica, { unheard })
@@ -226,7 +226,7 @@ class World {
       group.acceptLoss(node.replica)
       this.#isCutOff = false
       this.#same.clear()
-      // At once, before the leader has cut off what the bucket has of the lost ones.
+      // Append at once, before the leader has truncated the lost records from tiered storage.
       for (let i = 0; i < 5; i++) group.append(2, 200)
       for (const one of this.#nodes) this.#release(one)
     }
@@ -265,7 +265,7 @@ class World {
     this.#group.moveLogStart(start)
   }
 
-  // What must hold.
+  // Invariants.
 
   #check(): void {
     assert.deepEqual(this.#log.texts, [])
@@ -280,7 +280,7 @@ class World {
     }
   }
 
-  /** Where the bucket has what the log has. */
+  /** The offset ranges in which tiered storage matches the log. */
   #copied(name: string): readonly (readonly [Offset, Offset])[] {
     const { objects } = this.#store
     const { pages, segments } = decodeManifest(objects.get(name)!, name)
@@ -316,7 +316,7 @@ async function oldestOf(
   return found
 }
 
-test('no record is lost, and nothing is left over, after any history', async () => {
+test('no history loses a record or leaves an object behind', async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     try {
       await new World(seed).run()

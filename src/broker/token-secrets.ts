@@ -1,4 +1,4 @@
-// The secrets of delegation tokens, as this node computes them from its key: whoever shows one is who the token says.
+// Derives the secrets (HMACs) of delegation tokens from this node's key. A client that presents one authenticates as the token's owner.
 
 import { getOrInsert } from '../base/get-or-insert.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
@@ -7,7 +7,7 @@ import type { ScramCredential, ScramMechanism } from '../security/sasl/scram-cre
 
 interface Computed {
   readonly secret: Uint8Array
-  /** Of those mechanisms by which somebody has logged in with it. */
+  /** Cached for each mechanism that has been used with this token. */
   readonly credentials: Map<ScramMechanism, ScramCredential>
 }
 
@@ -17,16 +17,16 @@ const inBase64 = (secret: Uint8Array): string => Buffer.from(secret).toString('b
 
 export class TokenSecrets {
   readonly #metadata: Pick<MetadataView, 'image' | 'brokerConfigs'>
-  /** By id. */
+  /** By token id. */
   #computed = new Map<string, Computed>()
-  /** Ids by secret, of the tokens that there were when somebody asked last. */
+  /** Token ids by secret, rebuilt on the next lookup after the tokens change. */
   #ids: { readonly of: Tokens; readonly bySecret: ReadonlyMap<string, string> } | undefined
 
   constructor(metadata: Pick<MetadataView, 'image' | 'brokerConfigs'>) {
     this.#metadata = metadata
   }
 
-  /** Whether this node has a key for them. */
+  /** True if `delegation.token.secret.key` is set. */
   get areEnabled(): boolean {
     return this.#key !== ''
   }
@@ -35,7 +35,7 @@ export class TokenSecrets {
     return this.#of(id).secret
   }
 
-  /** Undefined: no token has it. */
+  /** The id of the token with this secret, or undefined if there is none. */
   idOf(secret: Uint8Array): string | undefined {
     const { delegationTokens: tokens } = this.#metadata.image
     if (this.#ids?.of !== tokens) {
@@ -46,7 +46,7 @@ export class TokenSecrets {
     return this.#ids.bySecret.get(inBase64(secret))
   }
 
-  /** What a login with the token is checked against; undefined: there is no such token. */
+  /** The SCRAM credential for authenticating with the token, or undefined if there is no such token. */
   credentialOf(mechanism: ScramMechanism, id: string): ScramCredential | undefined {
     const { delegationTokens: tokens } = this.#metadata.image
     if (!this.areEnabled || !tokens.has(id)) return undefined

@@ -1,11 +1,11 @@
-// A topic that says how it is compressed, as clients of all ages meet it.
+// Topics with a `compression.type`, as seen by old and new clients.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { batchOf, fetchRequest, fetchValues, produce, rigFor } from './testing/requests.ts'
 
-test('clients from before zstd hear of it, instead of bytes that they can not read', async (t) => {
+test('clients that predate zstd get an error instead of bytes that they cannot decode', async (t) => {
   const rig = await rigFor(t)
   await rig.createTopic('small', { configs: { 'compression.type': 'zstd' } })
   const client = await rig.connect()

@@ -8,7 +8,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import { batchOf, fetchRequest, fetchValues, produce, rigFor } from './testing/requests.ts'
 
-test('every listener tells its own addresses', async (t) => {
+test('every listener advertises its own addresses', async (t) => {
   const rig = await rigFor(t, { listeners: ['INSIDE', 'OUTSIDE'] })
   for (const name of ['INSIDE', 'OUTSIDE']) {
     const client = await rig.connect(name)
@@ -25,14 +25,14 @@ test('every listener tells its own addresses', async (t) => {
   }
 })
 
-test('clients write into no topic that the cluster keeps its own state in', async (t) => {
+test('clients cannot produce to internal topics', async (t) => {
   const rig = await rigFor(t, { configs: { 'offsets.topic.num.partitions': '1' } })
   await rig.controller.autoCreateTopics([OFFSETS_TOPIC])
   const answer = await produce(await rig.connect(), OFFSETS_TOPIC, batchOf(['forged']))
   assert.equal(answer.errorCode, ErrorCode.INVALID_TOPIC_EXCEPTION)
 })
 
-test('metadata names topics in every version, and creates them where it may', async (t) => {
+test('Metadata lists topics in every version, and auto-creates them if allowed', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   const topicId = await rig.createTopic('here', { partitions: 2 })
@@ -83,7 +83,7 @@ test('metadata names topics in every version, and creates them where it may', as
   assert.equal(tooEarly.topics[0]?.errorCode, ErrorCode.INVALID_REQUEST)
 })
 
-test('topics are created, and named to clients, although their logs do not open', async (t) => {
+test('topics are created and listed even if their logs fail to open', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   let answerDisk = (): void => {}
@@ -106,7 +106,7 @@ test('topics are created, and named to clients, although their logs do not open'
   assert.equal((await produce(client, 'stalled', batchOf(['a']))).errorCode, ErrorCode.NONE)
 })
 
-test('a topic that is deleted and created again is another one', async (t) => {
+test('a topic that is deleted and recreated is a different topic', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   const topicId = await rig.createTopic('again')
@@ -132,7 +132,7 @@ test('a topic that is deleted and created again is another one', async (t) => {
   assert.deepEqual(await fetchValues(client, 'again', 0), ['0:new'])
 })
 
-test('topics stay where their deletion is switched off', async (t) => {
+test('topics cannot be deleted while delete.topic.enable is false', async (t) => {
   const rig = await rigFor(t, { configs: { 'delete.topic.enable': 'false' } })
   const client = await rig.connect()
   await rig.createTopic('kept')

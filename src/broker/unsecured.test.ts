@@ -1,12 +1,12 @@
-// What consoles and tools that mirror a cluster ask on their defaults is answered as by a Kafka without an authorizer, quotas,
-// and transactions; a transactional producer hears a final error.
+// The default requests of consoles and mirroring tools get the same responses as from a Kafka without an authorizer, quotas or
+// transactions. A transactional producer gets a fatal error.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { rigFor } from './testing/requests.ts'
 
-test('access rules: there is no security, which is no failure to clients', async (t) => {
+test('the ACL APIs report that security is disabled, which clients tolerate', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   const filter = {
@@ -34,7 +34,7 @@ test('access rules: there is no security, which is no failure to clients', async
   assert.deepEqual(deleted.filterResults, Array(2).fill({ ...refused, matchingAcls: [] }))
 })
 
-test('quotas and transactions: there are none', async (t) => {
+test('no quotas or transactions are listed', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   const quotas = await client.send(rig.APIS.DescribeClientQuotas, 1, {
@@ -54,7 +54,7 @@ test('quotas and transactions: there are none', async (t) => {
   })
 })
 
-test('what has configs is listed by type', async (t) => {
+test('config resources are listed by type', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   await rig.createTopic('a')

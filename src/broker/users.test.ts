@@ -39,7 +39,7 @@ async function usersRig(...[t, options]: Parameters<typeof rigFor>) {
   return { rig, alter, describe }
 }
 
-test('users get passwords, have them changed and lose them', async (t) => {
+test('SCRAM credentials are created, changed and deleted', async (t) => {
   const { rig, alter, describe } = await usersRig(t)
   assert.deepEqual(await describe(null), [])
   const both = [upsertion('alice', SHA_256), upsertion('alice', SHA_512, 16_384)]
@@ -58,12 +58,12 @@ test('users get passwords, have them changed and lose them', async (t) => {
     'alice 0 1:4096',
     `carl ${DUPLICATE_RESOURCE}`,
   ])
-  // What the client sent of a password is kept nowhere.
+  // The salted password that the client sent is not stored.
   const kept = rig.controller.image.users.get('alice')!.get('SCRAM-SHA-256')!
   assert.notDeepEqual(kept.storedKey, new Uint8Array(32).fill(7))
 })
 
-test('what is wrong about one user keeps all changes of that user back, and no others', async (t) => {
+test('an invalid change rejects all changes for that user, but not for other users', async (t) => {
   const { alter, describe } = await usersRig(t, { configs: { 'chronik.users.max': '2' } })
   const answers = await alter(
     [
@@ -100,7 +100,7 @@ test('what is wrong about one user keeps all changes of that user back, and no o
   assert.deepEqual(more, { a: 'NONE', b: 'POLICY_VIOLATION' })
 })
 
-test('the log says who changed which users, and nothing of their passwords', async (t) => {
+test('the audit log records who changed which users, but no password data', async (t) => {
   const { rig, alter } = await usersRig(t)
   const info = t.mock.method(rig.log, 'info')
   await alter([upsertion('alice', SHA_256), upsertion('bob', SHA_256, 1)])
@@ -119,7 +119,7 @@ test('the log says who changed which users, and nothing of their passwords', asy
   assert.deepEqual(lines, [['SCRAM credentials set', { ...fields, count: 1, users }]])
 })
 
-test('a restored user gets what the nodes keep of a password, of the right length', async (t) => {
+test("a restore can set a user's stored keys, which must have the right length", async (t) => {
   const { alter, describe } = await usersRig(t)
   const keysOf = (bytes: number) => ({ keys: { storedKey: Buffer.alloc(bytes, 1), serverKey: Buffer.alloc(bytes, 2) } })
   assert.deepEqual(

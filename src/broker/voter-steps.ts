@@ -1,9 +1,9 @@
-// Connects the groups that this node leads with the controller (decision 0047). It hands each leader the step that the metadata names,
-// and reports the configurations that the leaders commit.
+// Connects the Raft groups that this node leads with the controller (decision 0047). It passes each leader the reassignment step from
+// the metadata, and reports the configurations that the leaders commit.
 //
-// Two barriers keep a withdrawn step from being carried out later. A leader takes its first step only from metadata that is at least as
-// new as its election, and it reports only after confirming its leadership. So once a report has confirmed a step, no leader begins an
-// earlier one, and the replicas that only an earlier step named may be deleted.
+// Two barriers keep a withdrawn step from being carried out later. A leader takes its first step only from metadata that is at least
+// as new as its election, and it reports only after confirming its leadership. So once a report has confirmed a step, no leader
+// begins an earlier one, and the replicas that only an earlier step named may be deleted.
 
 import type { LeaderEpoch, LogId } from '../base/brand.ts'
 import { logIdOf, METADATA_LOG_ID, type MetadataChange } from '../controller/metadata/metadata-image.ts'
@@ -17,7 +17,7 @@ import type { RaftGroup } from '../replication/group/group.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import { throttleConfigOf } from './replication-throttles.ts'
 
-/** Failed calls to the controller are retried, and leaders whose change was not ready look again. */
+/** The interval for retrying failed controller calls, and voter changes that were not ready. */
 const TICK_MS = 100
 const BATCH_MAX = 500
 
@@ -30,10 +30,10 @@ export interface VoterStepsOptions {
 export class VoterSteps {
   readonly #options: VoterStepsOptions
   readonly #stopListening: () => void
-  /** To be compared with the metadata. */
+  /** Groups that must be reconciled with the metadata. */
   readonly #due = new Set<LogId>()
   readonly #retries = new Set<LogId>()
-  /** Leaders that have a step. */
+  /** Leaders with a pending reassignment step. */
   readonly #moving = new Set<RaftGroup>()
   /** The epoch in which a leader has passed the metadata barrier. */
   readonly #caughtUpIn = new WeakMap<RaftGroup, LeaderEpoch>()
@@ -74,7 +74,7 @@ export class VoterSteps {
     }
   }
 
-  /** Every member that is no voter of the metadata is its learner for as long as it is a member. */
+  /** Makes every cluster member that is not a metadata voter a permanent learner of the metadata log. */
   #setMetadataLearners(): void {
     const { node, controller } = this.#options
     const members = Array.from(controller.image.members.values(), ({ nodeId, directoryId }) => ({
@@ -84,7 +84,7 @@ export class VoterSteps {
     node.get(METADATA_LOG_ID)?.peers.setStandingLearners(members)
   }
 
-  /** Callers may be within a step of the group, so the work is done in a later turn. */
+  /** Defers the work to a later event loop turn, because callers may be inside a Raft step. */
   #schedule(group: RaftGroup | undefined): void {
     if (group === undefined || !this.#isDue(group)) return
     this.#due.add(group.id)
@@ -98,7 +98,7 @@ export class VoterSteps {
     const recorded = groupOf(this.#options.controller.image, group.id)
     if (recorded === undefined) return false
     if (this.#moving.has(group) || recorded.reassignment?.step !== undefined) return true
-    // Without a step, the metadata has lost a finished move, and adopts the group's configuration.
+    // A difference without a step means that the metadata lost a finished move, and must adopt the group's configuration.
     return !areSameVoters(recorded.voters, group.voters)
   }
 

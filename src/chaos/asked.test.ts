@@ -6,13 +6,13 @@ import { optionsOf, type ChaosArguments } from './asked.ts'
 
 const usual: ChaosArguments = { nodes: '3', partitions: '6', acks: 'all', client: 'chronik', repeat: '1' }
 
-test('the command that runs the same again has the seed, and what is not usual', async () => {
+test('the reproduction command includes the seed and all non-default options', async () => {
   const { command, seed, replicas } = await optionsOf('cascade', { ...usual, nodes: '5' })
   assert.match(command, new RegExp(`chaos cascade --nodes 5 --seed ${seed}$`))
   assert.equal(replicas, 5)
 })
 
-test('minutes are how long a round of mixed lasts', async () => {
+test('--minutes sets the duration of a round of the mixed scenario', async () => {
   const { scenario } = await optionsOf('mixed', { ...usual, minutes: '0.5' })
   assert.equal(scenario.roundMs, 30_000)
 })
@@ -46,7 +46,7 @@ for (const [name, given, message] of refused) {
   })
 }
 
-test('a port that is taken is named', async () => {
+test('the error names the port that is in use', async () => {
   const server = createServer()
   const port = await new Promise<number>((resolve) => {
     server.listen(0, '127.0.0.1', () => {

@@ -1,4 +1,4 @@
-// From what stands on the command line to what a run is asked to do. What can't be is refused here, before anything starts.
+// Turns command-line arguments into the options of a chaos run. Invalid combinations are rejected before anything starts.
 
 import { isFree } from '../env/node/free-port.ts'
 import { Failure, usage } from '../base/failure.ts'
@@ -12,7 +12,7 @@ import { EXTRA_NODES, type Scenario } from './scenario.ts'
 import { scenarios } from './scenarios.ts'
 import { load } from './scenarios/load.ts'
 
-/** As commander gives it. */
+/** The raw option values from commander. */
 export interface ChaosArguments {
   readonly nodes: string
   readonly partitions: string
@@ -33,10 +33,10 @@ export interface ChaosArguments {
 const NODES = [3, 5, 7]
 const PORT_FIRST = 19_000
 const PORT_LAST = 29_000
-/** The last first port of a range, since there are no ports above 65535. */
+/** The highest base port whose range still ends at or below 65535. */
 const PORT_HIGHEST = 65_536 - PORTS
 
-/** Without the directory, which is made last. */
+/** The options of a run, except its directory, which is created last. */
 export type Asked = Omit<ChaosOptions, 'directory'>
 
 export async function optionsOf(name: string | undefined, given: ChaosArguments): Promise<Asked> {
@@ -123,7 +123,7 @@ async function clientOf(name: string): Promise<LoadClientName> {
   return client
 }
 
-/** What differs from the defaults, so that the same can be run again. */
+/** The command line that reproduces this run. It lists only options that differ from the defaults. */
 function commandLine(program: string, name: string | undefined, given: ChaosArguments): string {
   const words = [program, 'chaos', ...(name === undefined ? [] : [name])]
   const plain = [
@@ -146,8 +146,8 @@ function commandLine(program: string, name: string | undefined, given: ChaosArgu
 }
 
 /**
- * The first port of a range that is free, so far as can be told. Each process begins to look elsewhere: two runs that start
- * in the same moment would both find the same range free.
+ * Returns the first port of a range that appears to be free. The search starts at a range derived from the pid, because two runs that
+ * start at the same time would otherwise pick the same one.
  */
 async function portBase(given: string | undefined): Promise<number> {
   if (given !== undefined) {

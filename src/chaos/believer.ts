@@ -1,6 +1,6 @@
-// A client that knows one leader and keeps to it: connected before the node is frozen or cut off, it writes and reads there
-// afterwards. What it is told goes into the history: an old leader must neither acknowledge what will be lost nor serve what was
-// never committed.
+// A client with stale leader metadata. It connects to a node before the node is paused or isolated, and then produces to and fetches
+// from it. The responses go into the history: a deposed leader must neither acknowledge writes that will be lost nor serve
+// uncommitted records.
 
 import type { ClientEnv } from '../client/client-env.ts'
 import { RequestError } from '../client/client-error.ts'
@@ -10,7 +10,7 @@ import type { Recorder } from './history/recorder.ts'
 
 const BROKER_MS_MAX = 5_000
 
-/** Resolves when it is connected, with what makes it ask; that resolves when all is answered, or the connection is gone. */
+/** Connects and returns a function that sends the requests. That function resolves when all have a response or the connection is lost. */
 export async function believe(
   env: ClientEnv,
   recorder: Recorder,
@@ -27,7 +27,7 @@ export async function believe(
   }
 }
 
-/** Undefined where the node does not take it in time: then nobody believes in it. */
+/** Returns undefined if the node does not accept the connection in time, in which case there is no stale client. */
 async function connected(open: () => Promise<Direct>): Promise<Direct | undefined> {
   try {
     return await open()

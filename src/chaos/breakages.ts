@@ -1,16 +1,16 @@
-// What can be done to a node, and how it is taken back. The names are also what a `--fault-command` is called with.
+// The faults that can be injected into a node, and their repairs. The names are also the arguments of `--fault-command`.
 
 import type { DownSpan, FaultKind } from './report-data.ts'
 
 interface Kind {
   readonly kind: FaultKind
-  /** After the name of the node: `node 2 killed`. */
+  /** The description that follows the node's name, as in `node 2 killed`. */
   readonly text: string
-  /** What takes it back; null: nothing does. The cluster has to live with it, or is gone. */
+  /** The repair that undoes the fault, or null if the fault is permanent. */
   readonly mend: MendName | null
-  /** How its time is told; null: the node goes on. */
+  /** How the report labels the node's downtime, or null if the node keeps running. */
   readonly down: DownSpan['how'] | null
-  /** It lives on, and does not know that others lead by now. */
+  /** True if the node stays alive without learning that it has lost leadership. */
   readonly deposed?: boolean
 }
 
@@ -19,23 +19,23 @@ export type MendName = 'restart' | 'resume' | 'heal' | 'free-disk'
 const table = {
   /** SIGKILL. */
   kill: { kind: 'kill', text: 'killed', mend: 'restart', down: 'killed' },
-  /** SIGTERM, so that it hands over first. */
+  /** SIGTERM, so that the node hands over leadership first. */
   stop: { kind: 'stop', text: 'stopped', mend: 'restart', down: 'stopped' },
   /** SIGSTOP. */
   pause: { kind: 'pause', text: 'paused', mend: 'resume', down: 'paused', deposed: true },
-  /** Nothing passes between it and the other nodes. Clients still reach it. */
+  /** Blocks all traffic between the node and its peers. Clients can still reach it. */
   'cut-off': { kind: 'partition', text: 'isolated', mend: 'heal', down: 'cut off', deposed: true },
-  /** What it sends reaches no other node. */
+  /** Blocks traffic from the node to its peers. */
   mute: { kind: 'partition', text: 'isolated (outbound blocked)', mend: 'heal', down: 'cut off', deposed: true },
-  /** What the others send does not reach it. */
+  /** Blocks traffic from its peers to the node. */
   deafen: { kind: 'partition', text: 'isolated (inbound blocked)', mend: 'heal', down: 'cut off', deposed: true },
-  /** Its disk takes no more. */
+  /** Fills the node's disk. */
   'fill-disk': { kind: 'disk-full', text: 'has a full disk', mend: 'free-disk', down: null },
-  /** SIGKILL, and bytes of its files are others when it starts again. */
+  /** SIGKILL, then corrupts bytes of the node's files before it restarts. */
   corrupt: { kind: 'corruption', text: 'killed, files corrupted', mend: 'restart', down: 'killed' },
-  /** Bytes of its files are others while it runs. */
+  /** Corrupts bytes of the node's files while it runs. */
   rot: { kind: 'corruption', text: 'has corrupted files', mend: null, down: null },
-  /** SIGKILL, and its files are gone for ever. */
+  /** SIGKILL, then deletes the node's files permanently. */
   destroy: { kind: 'destruction', text: 'destroyed', mend: null, down: 'killed' },
 } as const satisfies Readonly<Record<string, Kind>>
 

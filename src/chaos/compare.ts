@@ -1,8 +1,8 @@
-// The log as two clients read it, record by record.
+// Compares two clients' reads of the log, record by record.
 
 import type { WholeRecord } from './clients/whole-log.ts'
 
-/** What differs first, as a sentence; undefined: nothing. */
+/** Describes the first difference, or returns undefined if the reads are identical. */
 export function difference(
   ours: readonly (readonly WholeRecord[])[],
   theirs: readonly (readonly WholeRecord[])[],

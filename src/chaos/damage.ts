@@ -1,5 +1,4 @@
-// Changes bytes of a node's files, as a failing disk would: in segments where there are any yet, else in the journal of a node that
-// does not run.
+// Corrupts a node's files as a failing disk would. It targets segments if there are any, and otherwise the journal of a stopped node.
 
 import { closeSync, openSync, readdirSync, readSync, statSync, writeSync } from 'node:fs'
 import path from 'node:path'
@@ -9,7 +8,7 @@ import { damageJournal } from '../storage/recovery/damage-journal.ts'
 
 const PLACES = 6
 
-/** False: there is nothing to damage yet. */
+/** Flips bits in the data directory. Returns false if there is nothing to corrupt yet. */
 export async function damage(data: string, chance: Prng, isRunning: boolean): Promise<boolean> {
   const segments = readdirSync(data, { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.log'))

@@ -1,9 +1,9 @@
-// What a run leaves for whoever looks for the cause of something: files with an entry a line, as JSON.
+// Writes a run's debugging evidence as JSON lines files.
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 
-/** Entries by the name of their file. */
+/** Maps each file name to its entries. */
 export type Evidence = Readonly<Record<string, readonly unknown[]>>
 
 export function keepEvidence(directory: string, files: Evidence): void {

@@ -1,17 +1,17 @@
-// What should happen in a phase. A phase that went otherwise fails the run, so these hold on a busy machine too; how fast things
-// went is for the figures.
+// The expected outcomes of phases. An unmet expectation fails the run, so each must hold even on a busy machine. Speed is only
+// reported, not checked.
 
 import type { PhaseFigures } from './phases.ts'
 import { count, lasting } from './report/words.ts'
 
 export interface Expectation {
-  /** With its full stop. */
+  /** The expectation as a complete sentence. */
   readonly text: string
-  /** What happened instead, with its full stop; undefined: as expected. */
+  /** Returns a sentence that says what happened instead, or undefined if the expectation was met. */
   readonly judge: (figures: PhaseFigures) => string | undefined
 }
 
-/** Writes may wait so long for a new leader, on whatever machine. */
+/** The longest that writes may stall for a leader election, on any machine. */
 const PAUSE_MS_MAX = 15_000
 
 export const everythingAcknowledged: Expectation = { text: 'Every record is acknowledged.', judge: allAcknowledged }

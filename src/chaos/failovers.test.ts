@@ -31,7 +31,7 @@ const log = [
   seen(0, 1, 0, 1, 1),
   seen(0, 1, 1, 1, 1),
   seen(0, 2, 2, 2, 1),
-  // What the killed node leads is still believed for a moment.
+  // Other nodes briefly still report the killed node as leader.
   seen(1_010, 2, 0, 1, 1),
   seen(1_100, 2, 0, 2, 2),
   seen(1_250, 3, 1, 3, 2),
@@ -47,7 +47,7 @@ const acknowledged = (partition: number, sentMs: number, settledMs: number): Del
   text: '',
 })
 
-test('a failover lasts until the last partition has a leader, and acknowledges', () => {
+test('a failover lasts until the last partition has a new leader and acknowledges a write', () => {
   const deliveries = [
     acknowledged(0, 990, 1_500), // sent before the fault
     acknowledged(0, 1_005, 1_130),
@@ -62,7 +62,7 @@ test('a failover lasts until the last partition has a leader, and acknowledges',
   ])
 })
 
-test('what no one took over before the node came back is no figure', () => {
+test('no failover time is reported if the node returned before another took over', () => {
   const found = failoversOf([{ ...kill, toMs: 1_200 }], log, [])
   assert.deepEqual(
     found.map(({ what }) => what),
@@ -70,7 +70,7 @@ test('what no one took over before the node came back is no figure', () => {
   )
 })
 
-test('a killed node leads nothing, whatever others still believe', () => {
+test('a killed node leads nothing, even if other nodes still report it as leader', () => {
   const spans = leaderSpans(log, [kill], { startedMs: 0, endedMs: 2_000 })
   assert.deepEqual(
     spans.filter(({ node }) => node === 1),
@@ -82,7 +82,7 @@ test('a killed node leads nothing, whatever others still believe', () => {
   assert.deepEqual(spans.at(-1), { node: 3, fromMs: 1_250, toMs: 2_000, partitions: 1 })
 })
 
-test('the timeline counts where records were settled', () => {
+test('the timeline counts each record at the time of its outcome', () => {
   const failed: Delivery = { ...acknowledged(0, 10, 150), outcome: 'fail' }
   const {
     everyMs,

@@ -1,11 +1,11 @@
-// How long it took until things went on after a fault, from what was written down meanwhile.
+// Computes failover times from the metadata log and the deliveries that were recorded during the run.
 
 import type { Delivery } from './clients/driver.ts'
 import type { Seen } from './clients/monitor.ts'
 import type { Break } from './journal.ts'
 import type { Failover, FailoverKind } from './report-data.ts'
 
-/** `deliveries`: ascending by `sentMs`. */
+/** `deliveries` must be sorted by `sentMs`. */
 export function failoversOf(
   breaks: readonly Break[],
   log: readonly Seen[],
@@ -22,7 +22,7 @@ export function failoversOf(
   })
 }
 
-/** Until the last of the partitions that lost their leader had another. Undefined where none did, or it came back before. */
+/** The time until every partition that lost its leader had a new one. Undefined if none lost it or the node returned first. */
 function newLeaderMs({ orphans, node, fromMs, toMs }: Break, log: readonly Seen[]): number | undefined {
   const untilMs = toMs ?? Infinity
   return latest(
@@ -39,7 +39,7 @@ function newLeaderMs({ orphans, node, fromMs, toMs }: Break, log: readonly Seen[
   )
 }
 
-/** Until each of these partitions had acknowledged a record that was sent after the fault. */
+/** The time until every partition that lost its leader had acknowledged a record sent after the fault. */
 function nextAcknowledgementMs(
   { orphans, fromMs, toMs = Infinity }: Break,
   deliveries: readonly Delivery[],
@@ -58,7 +58,7 @@ function nextAcknowledgementMs(
   )
 }
 
-/** Undefined where there is none, or one of them is not known. */
+/** The maximum, or undefined if the list is empty or any value is unknown. */
 function latest(all: readonly (number | undefined)[]): number | undefined {
   const known = all.filter((ms) => ms !== undefined)
   return known.length === 0 || known.length < all.length ? undefined : Math.max(...known)

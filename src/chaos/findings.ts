@@ -1,4 +1,4 @@
-// Puts together what a run found, from what was written down while it went on.
+// Assembles a run's findings from the data that was recorded during it.
 
 import { cpus, loadavg, totalmem } from 'node:os'
 import { VERSION } from '../base/version.ts'
@@ -24,17 +24,17 @@ import { totalsOf } from './totals.ts'
 
 export interface FoundByRun {
   readonly options: ChaosOptions
-  /** Undefined: it did not come so far. */
+  /** The cluster size, or undefined if the run ended before it was known. */
   readonly nodes: number | undefined
   readonly machine: Machine
-  /** In milliseconds since 1970, as all times here. */
+  /** Unix time in milliseconds, like all times here. */
   readonly startedMs: number
   readonly endedMs: number
   readonly rounds: number
   readonly end: ChaosEnd
   readonly journal: Journal
   readonly deliveries: readonly Delivery[]
-  /** Of each cluster. */
+  /** One metadata change log per cluster. */
   readonly metadata: readonly (readonly Seen[])[]
   readonly losses: readonly Loss[]
   readonly history: History

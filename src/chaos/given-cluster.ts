@@ -1,5 +1,5 @@
-// A cluster that was there before the run. It is broken only by the command that its owner gave, which is called with the name of
-// the fault, or of what takes it back, and the id of the node: `CMD kill 2`, `CMD restart 2`.
+// An existing cluster that the run did not start. Faults are injected only through the user's `--fault-command`, which is called with
+// the name of the fault or repair and the node id: `CMD kill 2`, `CMD restart 2`.
 
 import type { ClientEnv } from '../client/client-env.ts'
 import type { NetAddress } from '../env/network.ts'
@@ -15,7 +15,7 @@ const COMMAND_MS_MAX = 120_000
 export class GivenCluster implements ChaosCluster {
   readonly kafka: ReadonlyMap<number, NetAddress>
   readonly http: ReadonlyMap<number, NetAddress> = new Map()
-  /** Nobody knows whether the fault command can fill them, so that `mixed` does not ask for it. */
+  /** False because the fault command may be unable to fill disks, so `mixed` does not try to. */
   readonly hasSmallDisks = false
   readonly #faultCommand: string | undefined
   readonly #down = new Set<number>()
@@ -25,7 +25,7 @@ export class GivenCluster implements ChaosCluster {
     this.#faultCommand = faultCommand
   }
 
-  /** Asks it for its nodes. Fails where nobody answers. */
+  /** Discovers the cluster's nodes. Throws if no bootstrap address responds. */
   static async find(env: ClientEnv, given: GivenClusterOptions): Promise<GivenCluster> {
     const { nodes } = await withClusterAt(env, given.bootstrap, (cluster) => cluster.refresh([]))
     const ordered = nodes.toSorted((a, b) => a.id - b.id)
@@ -45,7 +45,7 @@ export class GivenCluster implements ChaosCluster {
     const { down } = breakages[how]
     if (down !== null && down !== 'cut off') this.#down.add(node)
     await this.#call(how, node)
-    return nowMs() // nobody knows how long the command took before it struck
+    return nowMs() // the exact time at which the command injected the fault is unknown
   }
 
   async mend(node: number, how: MendName): Promise<void> {
@@ -55,7 +55,7 @@ export class GivenCluster implements ChaosCluster {
 
   async #call(name: BreakageName | MendName, node: number): Promise<void> {
     if (this.#faultCommand === undefined) throw new Error('No --fault-command was given.')
-    // As a shell would run it with two more arguments.
+    // Run the command through the shell, with two extra arguments.
     const line = `${this.#faultCommand} "$@"`
     const args = ['-c', line, 'fault-command', name, String(node)]
     await runOk('/bin/sh', args, { timeoutMs: COMMAND_MS_MAX })

@@ -1,5 +1,5 @@
-// What was done when, while a run goes on: the phases, the faults and how the nodes came back. Times are in milliseconds since
-// 1970; the report's are made from them in the end.
+// The log of a run's phases, faults and recoveries. Times are Unix times in milliseconds, which the report later converts to relative
+// times.
 
 import type { BreakageName } from './breakages.ts'
 import type { PhaseSpan } from './phases.ts'
@@ -10,13 +10,13 @@ export interface Break {
   readonly node: number
   fromMs: number
   toMs: number | undefined
-  /** The partitions that it led then, if a majority of the nodes went on without it: others must lead them soon. */
+  /** The partitions that the node led at the fault, if a majority stayed up. Other nodes must take them over soon. */
   readonly orphans: readonly number[]
-  /** Of a node that was started again: how long until it answered. */
+  /** For a restarted node, the time from its restart until it responded. */
   recoveryMs: number | undefined
-  /** How long from there until all of its replicas were in sync. */
+  /** For a restarted node, the time from its restart until all of its replicas were in sync. */
   backInSyncMs: number | undefined
-  /** Everything has been well since, or nobody looks any more how this one ends. */
+  /** True once the cluster has fully recovered, or the recovery is no longer being tracked. */
   isOver: boolean
 }
 
@@ -29,7 +29,7 @@ export class Journal {
   readonly breaks: Break[] = []
   readonly samples: Sample[] = []
 
-  /** Those that last. */
+  /** The faults that are still active. */
   get open(): Break[] {
     return this.breaks.filter(({ toMs }) => toMs === undefined)
   }

@@ -1,4 +1,4 @@
-// What a run needs before it can break anything: a cluster, a topic in it, someone who watches, and a client that will write.
+// Sets up what a run needs before it injects faults: a cluster, a topic, a metadata monitor and a load driver.
 
 import type { ClientEnv } from '../client/client-env.ts'
 import { createTopic } from '../client/admin/topics.ts'
@@ -18,13 +18,13 @@ import type { Stopping } from './stopping.ts'
 import { kafkaAddresses, type ChaosCluster } from './subject.ts'
 
 const RECORD_BYTES = 200
-/** Longer than any outage that a scenario makes. */
+/** The default delivery timeout. It is longer than any outage that a scenario causes. */
 const DELIVERY_MS = 120_000
 const ASK_EVERY_MS = 15
 
 type PlaceOfCluster = Pick<OwnClusterOptions, 'nodes' | 'portBase' | 'firstId'>
 
-/** Whatever is open already is closed by `close`, however far it came. */
+/** Opens and owns a run's resources. `close` releases everything opened so far, even after a partial setup. */
 export class Opening {
   readonly #env: ClientEnv
   readonly #options: ChaosOptions
@@ -39,20 +39,20 @@ export class Opening {
     this.#stopping = stopping
   }
 
-  /** The greatest size of the first cluster; undefined: it was not found. */
+  /** The maximum size of the first cluster, or undefined if the cluster was not found. */
   get nodesMax(): number | undefined {
     const { scenario, nodes } = this.#options
     return scenario.founders === undefined ? this.#subjects[0]?.ids.length : nodes + EXTRA_NODES
   }
 
-  /** For a client that lasts the whole run, and may outlive the present nodes. */
+  /** The bootstrap addresses for a client that lasts the whole run and may outlive the current nodes. */
   bootstrapOf(subject: ChaosCluster): string {
     const { scenario, nodes } = this.#options
     const isScaled = subject instanceof OwnCluster && scenario.founders !== undefined
     return isScaled ? subject.bootstrapFor(nodes + EXTRA_NODES) : kafkaAddresses(subject)
   }
 
-  /** Of each cluster, in their order. */
+  /** One monitor per cluster, in order of creation. */
   get monitors(): readonly Monitor[] {
     return this.#monitors
   }
@@ -70,13 +70,13 @@ export class Opening {
     return { subject, monitor, driver: await this.openDriver(subject, recorder) }
   }
 
-  /** A cluster beside those that there are, without the topic. */
+  /** Starts an additional cluster, without creating the topic. */
   async openAnother(place: PlaceOfCluster): Promise<{ readonly subject: ChaosCluster; readonly monitor: Monitor }> {
     const subject = await this.#startCluster(place)
     return { subject, monitor: this.#watch(subject) }
   }
 
-  /** Resolves when it can send. The topic must be there. */
+  /** Starts a load driver and resolves when it is ready to send. The topic must exist. */
   async openDriver(subject: ChaosCluster, recorder: Recorder): Promise<Driver> {
     const driver = this.#makeDriver(subject, recorder)
     this.#drivers.push(driver)
@@ -132,7 +132,7 @@ export class Opening {
     )
   }
 
-  /** That will be written, about: what is broken takes its time to recover. */
+  /** An estimate of how many records the run writes, doubled to allow for recovery time. */
   get #records(): number {
     const { client, repeat, scenario } = this.#options
     return (2 * loadClients[client].rate * repeat * scenario.roundMs) / 1000

@@ -1,4 +1,4 @@
-// What a run is asked to do.
+// The options of a chaos run.
 
 import type { LoadClientName } from './clients/load-clients.ts'
 import type { Scenario } from './scenario.ts'
@@ -6,30 +6,30 @@ import type { Scenario } from './scenario.ts'
 export interface ChaosOptions {
   readonly scenario: Scenario
   readonly nodes: number
-  /** Of its own; none of that name is there yet. */
+  /** The topic that the run creates. It must not exist yet. */
   readonly topic: string
   readonly partitions: number
   readonly replicas: number
   readonly acks: 'all' | 1
   readonly client: LoadClientName
   readonly repeat: number
-  /** Decides all choices. */
+  /** The seed of all random choices. */
   readonly seed: number
-  /** Runs the same again. */
+  /** The command line that reproduces this run. */
   readonly command: string
-  /** A cluster that is there already, and what breaks it; undefined: the run starts its own. */
+  /** An existing cluster and its fault command, or undefined if the run starts its own cluster. */
   readonly given: GivenClusterOptions | undefined
-  /** What runs `chronik`. */
+  /** The command that runs `chronik`. */
   readonly program: readonly [program: string, ...args: string[]]
-  /** The first of the ports in use. */
+  /** The first port of the range that the nodes use. */
   readonly portBase: number
-  /** Where nodes keep their data. */
+  /** The directory in which the nodes keep their data. */
   readonly directory: string
 }
 
 export interface GivenClusterOptions {
   /** `host:port,…` */
   readonly bootstrap: string
-  /** Undefined: nothing is broken. */
+  /** Undefined if no faults are injected. */
   readonly faultCommand: string | undefined
 }

@@ -1,4 +1,4 @@
-// A cluster of real processes that the run starts itself, and breaks with real signals, cut links, full disks and changed bytes.
+// A cluster of real processes that the run starts itself. Faults are real signals, cut links, full disks and corrupted files.
 
 import { rmSync } from 'node:fs'
 import type { NetAddress } from '../env/network.ts'
@@ -15,13 +15,13 @@ export interface OwnClusterOptions {
   readonly directory: string
   readonly nodes: number
   readonly portBase: number
-  /** As in ProcessesOptions. */
+  /** See `ProcessesOptions`. */
   readonly firstId?: number
-  /** Links between nodes can be cut. */
+  /** Whether traffic between nodes goes through proxies, so that links can be cut. */
   readonly proxied: boolean
-  /** As in Scenario. */
+  /** See `Scenario`. */
   readonly smallDisks: true | 'if possible' | undefined
-  /** That each node will hold, about. */
+  /** The approximate number of record bytes that each node will hold. */
   readonly recordsBytes: number
   readonly seed: number
   readonly program: readonly [program: string, ...args: string[]]
@@ -59,7 +59,7 @@ export class OwnCluster implements ChaosCluster {
     return this.#disks.size > 0
   }
 
-  /** Fails with Failure where disks of their own are needed and can't be had. */
+  /** Starts the cluster. Throws `Failure` if the scenario requires small disks and they can't be mounted. */
   async open(): Promise<void> {
     if (this.#smallDisks !== undefined) await this.#mountDisks()
     await this.#cluster.open()
@@ -73,7 +73,7 @@ export class OwnCluster implements ChaosCluster {
     }
   }
 
-  /** As in ClusterProcesses. */
+  /** Starts another node and returns its id. See `ClusterProcesses.join`. */
   join(): Promise<number> {
     return this.#cluster.join()
   }

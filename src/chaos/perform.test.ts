@@ -6,14 +6,14 @@ import { test } from 'node:test'
 import { Failure } from '../base/failure.ts'
 import { prepareReports, workDirectory } from './perform.ts'
 
-test('where temporary files can not be written, the variable to set is named', () => {
+test('if the temporary directory is not writable, the error names the variable to set', () => {
   assert.throws(
     () => workDirectory(path.join(import.meta.filename, 'below')),
     (error) => error instanceof Failure && /ENOTDIR.*in TMPDIR$/.test(error.message),
   )
 })
 
-test('a place where no report can be written is refused; one that is not there yet is made', async () => {
+test('an unwritable report directory is rejected, and a missing one is created', async () => {
   const directory = mkdtempSync(path.join(tmpdir(), 'chronik-reports-'))
   try {
     const file = path.join(directory, 'file')

@@ -1,4 +1,4 @@
-// Runs what was asked for at a terminal: the live view while it runs, the report afterwards, and an end that leaves nothing behind.
+// Runs `chronik chaos` in a terminal: shows the live view, prints the report and cleans up.
 
 import { accessSync, constants, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -20,7 +20,7 @@ import { Stopping } from './stopping.ts'
 
 const COLUMNS = 100
 
-/** Fails with Failure unless the verdict is good. */
+/** Runs the scenario and throws `Failure` unless it passes. */
 export async function perform(asked: Asked, given: ChaosArguments): Promise<void> {
   if (given.report !== undefined) await prepareReports(given.report)
   const directory = workDirectory(tmpdir())
@@ -44,7 +44,7 @@ export async function perform(asked: Asked, given: ChaosArguments): Promise<void
   const width = Math.min(stdout.columns ?? COLUMNS, COLUMNS)
   stdout.write(given.json === true ? `${JSON.stringify(report)}\n` : renderText(report, { colour, width }))
   if (given.report !== undefined) say(`report: ${writeReport(given.report, report)}`)
-  // Whoever interrupts a run in which nothing went wrong has nothing to look into.
+  // An interrupted run in which nothing went wrong needs no evidence.
   const isToExplain = outcome === 'failed' || (!ok && report.end.how !== 'interrupted')
   if (given.keep === true || isToExplain) {
     keepEvidence(directory, run.evidence)
@@ -56,7 +56,7 @@ export async function perform(asked: Asked, given: ChaosArguments): Promise<void
   if (!ok) throw new Failure(headline)
 }
 
-/** Where the nodes keep what they write. */
+/** Creates the temporary directory for the nodes' data and logs. */
 export function workDirectory(temporary: string): string {
   try {
     return mkdtempSync(path.join(temporary, 'chronik-chaos-'))
@@ -66,11 +66,11 @@ export function workDirectory(temporary: string): string {
   }
 }
 
-/** Before the run: after it, a report that can't be written would have cost all the time that the run took. */
+/** Checks before the run that the report directory is writable, so that a long run is not wasted. */
 export async function prepareReports(directory: string): Promise<void> {
   const { disk } = nodeEnv({ log: { level: 'silent' } })
   try {
-    // Node's own `recursive` tries for ever where nothing can be made, as in /proc.
+    // Node's recursive mkdir loops forever where directories cannot be created, as in /proc.
     await disk.makeDirectory(path.resolve(directory))
     accessSync(directory, constants.W_OK)
   } catch (error) {
@@ -87,7 +87,7 @@ function writeReport(directory: string, report: ChaosReport): string {
   return page
 }
 
-/** The first signal ends the scenario; what was written is still checked. A second one ends everything at once. */
+/** The first signal ends the scenario, and the records written so far are still checked. A second signal exits immediately. */
 function stopOnSignals(stopping: Stopping): () => void {
   let firstAtMs: number | undefined
   return onSignal(['SIGINT', 'SIGTERM', 'SIGHUP'], () => {

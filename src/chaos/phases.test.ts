@@ -20,12 +20,12 @@ test('the longest gap counts only while a record waits', () => {
   assert.equal(unavailableMs(span(150, 290), sent), 40)
 })
 
-test('what fails does not end a gap', () => {
+test('a failed record does not end a gap', () => {
   const sent = [delivery(0, 0, 50, 'fail'), delivery(1, 10, 80)]
   assert.equal(unavailableMs(span(0, 100), sent), 80)
 })
 
-test('rounds of a phase are one phase, and each is judged', () => {
+test('all rounds of a phase are reported together, but each is checked separately', () => {
   const deliveries = [
     ...[delivery(0, 10, 12), delivery(1, 20, 30, 'indeterminate')],
     ...[delivery(2, 110, 118), delivery(3, 120, 121)],
@@ -44,7 +44,7 @@ test('rounds of a phase are one phase, and each is judged', () => {
   assert.deepEqual(phase.latencyMs, { p50: 2, p99: 8, max: 8 })
 })
 
-test('without a majority, only what is acknowledged before the end of the phase is wrong', () => {
+test('without a majority, only acknowledgements before the end of the phase are violations', () => {
   const judged = (settledMs: number) =>
     phasesOf([{ name: 'b', expectation: nothingAcknowledged, ...span(0, 100) }], [delivery(0, 10, settledMs)], 0)[0]
       ?.unmet
@@ -52,7 +52,7 @@ test('without a majority, only what is acknowledged before the end of the phase 
   assert.deepEqual(judged(50), ['1 record was acknowledged without a majority.'])
 })
 
-test('a majority may pause, but not for long', () => {
+test('with a majority, writes may stall only briefly', () => {
   const judged = (settledMs: number) =>
     phasesOf([{ name: 'c', expectation: goesOn, ...span(0, 60_000) }], [delivery(0, 10, settledMs)], 0)[0]?.unmet.length
   assert.equal(judged(5_000), 0)

@@ -1,11 +1,11 @@
-// What became of the records of a phase: those that were sent in it, whenever they were settled.
+// Computes the figures of each phase. A record belongs to the phase in which it was sent, whenever it completed.
 
 import { partitionPoint } from '../base/binary-search.ts'
 import type { Delivery } from './clients/driver.ts'
 import type { Expectation } from './expectations.ts'
 import type { LatencyFigures, Phase } from './report-data.ts'
 
-/** One round of a phase; times in milliseconds since 1970. */
+/** One round of a phase. Times are Unix times in milliseconds. */
 export interface PhaseSpan {
   readonly name: string
   readonly expectation: Expectation
@@ -16,12 +16,12 @@ export interface PhaseSpan {
 export interface PhaseFigures {
   readonly attempted: number
   readonly acknowledged: number
-  /** Of those, the ones whose acknowledgement came before the phase ended. */
+  /** How many of the acknowledged records were acknowledged before the phase ended. */
   readonly acknowledgedMeanwhile: number
   readonly unavailableMs: number
 }
 
-/** In the order in which they first began. `deliveries`: ascending by `sentMs`. */
+/** Returns the phases in order of first occurrence. `deliveries` must be sorted by `sentMs`. */
 export function phasesOf(spans: readonly PhaseSpan[], deliveries: readonly Delivery[], startedMs: number): Phase[] {
   return [...Map.groupBy(spans, ({ name }) => name)].map(([name, rounds]) => {
     const sent = rounds.map((span) => sentIn(deliveries, span))
@@ -55,7 +55,7 @@ function sentIn(deliveries: readonly Delivery[], { fromMs, toMs }: PhaseSpan): D
   return deliveries.slice(firstSentAt(deliveries, fromMs), firstSentAt(deliveries, toMs))
 }
 
-/** The index of the first that was sent at or after that moment. */
+/** The index of the first delivery that was sent at or after `atMs`. */
 function firstSentAt(deliveries: readonly Delivery[], atMs: number): number {
   return partitionPoint(deliveries.length, (i) => deliveries[i]!.sentMs < atMs)
 }
@@ -99,7 +99,7 @@ export function latencyOf(acknowledged: readonly Delivery[]): LatencyFigures | n
   return { p50: at(0.5), p99: at(0.99), max: at(1) }
 }
 
-/** By Kafka's name of the error where the client tells one. */
+/** Counts unacknowledged records by error, using Kafka's error name if the client reports one. */
 function errorsOf(deliveries: readonly Delivery[]): Record<string, number> {
   const errors: Record<string, number> = {}
   for (const { outcome, text } of deliveries) {

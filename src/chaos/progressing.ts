@@ -1,4 +1,4 @@
-// Tells the view a few times a second how the run goes.
+// Reports the run's progress to the live view several times per second.
 
 import { nowMs } from './clients/load.ts'
 import type { CallOutcome } from './history/history.ts'
@@ -7,7 +7,7 @@ import type { ChaosOptions } from './options.ts'
 import type { StageParts } from './stage.ts'
 
 const EVERY_MS = 250
-/** Starting, reading back. */
+/** The estimated time for startup and the final read. */
 const AROUND_MS = 4_000
 
 export class Progressing {
@@ -23,7 +23,7 @@ export class Progressing {
     parts: StageParts,
     options: ChaosOptions,
     startedMs: number,
-    /** How many rounds are done. */
+    /** Returns the number of completed rounds. */
     round: () => number,
   ) {
     this.#parts = parts

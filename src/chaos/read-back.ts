@@ -1,4 +1,4 @@
-// The last reading: the whole log by the project's own client and by librdkafka, and whether they found the same.
+// The final read: reads the whole log with Chronik's client and with librdkafka, and compares the results.
 
 import { messageOfError } from '../base/error-text.ts'
 import type { ClientEnv } from '../client/client-env.ts'
@@ -11,7 +11,7 @@ import { difference } from './compare.ts'
 import type { ReadBack } from './report-data.ts'
 
 export interface LastReading {
-  /** Undefined: the log could not be read. */
+  /** The log's contents, or undefined if it could not be read. */
   readonly whole: readonly WholePartition[] | undefined
   readonly readBack: readonly ReadBack[]
 }

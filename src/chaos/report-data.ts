@@ -1,126 +1,125 @@
-// What a run of `chronik chaos` found: the whole content of `report.json`. The terminal's view, the text and `report.html`
-// are drawn from it alone, so whatever a reader should see has to be in here. Plain data that survives JSON: no Infinity, no
-// undefined, no class. Times named `…Ms` count from the start of the run, unless they are lengths; `startedMs` is the one of
-// the calendar.
+// The schema of `report.json`, the result of a `chronik chaos` run. The terminal output, the text report and `report.html` are
+// rendered from it alone. It must survive JSON, so it holds no Infinity, undefined or class instances. Fields named `…Ms` are
+// durations or times since the start of the run, except `startedMs`, which is Unix time.
 
 import type { AnomalyName, AnomalyRecord } from './history/anomaly.ts'
 
 export interface ChaosReport {
   readonly version: 1
-  /** Sorts by time and is a good name for a directory: `2026-12-18T03-20-11-leader-kill`. */
+  /** An id that sorts by time and works as a directory name: `2026-12-18T03-20-11-leader-kill`. */
   readonly id: string
-  /** The version that ran. */
+  /** The Chronik version that ran. */
   readonly chronik: string
-  /** Runs the same again, with its seed. */
+  /** The command line that reproduces the run, including its seed. */
   readonly command: string
   readonly scenario: string
   /** What the scenario does, in one sentence that ends with a full stop. */
   readonly what: string
   readonly seed: number
   readonly nodes: number
-  /** Of the topic that is written; so are the replicas. */
+  /** The partition count of the test topic. `replicas` is its replication factor. */
   readonly partitions: number
   readonly replicas: number
   readonly acks: string
-  /** Who produced: `chronik`, `kcat`, `librdkafka`, `java`. */
+  /** The producer client: `chronik`, `kcat`, `librdkafka` or `java`. */
   readonly client: string
-  /** How many times the scenario was to run, and did run to its end. */
+  /** The requested number of rounds. `rounds` is the number that completed. */
   readonly repeat: number
   readonly rounds: number
-  /** The cluster that was given to the run, as it was named; null: the run started its own, of real processes. */
+  /** The bootstrap addresses of an existing cluster, or null if the run started its own. */
   readonly givenCluster: string | null
-  /** Milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly startedMs: number
   readonly durationMs: number
   readonly machine: Machine
   readonly end: ChaosEnd
   readonly verdict: ChaosVerdict
   readonly totals: Totals
-  /** In the order in which they first began. */
+  /** In order of first occurrence. */
   readonly phases: readonly Phase[]
-  /** In order of time; others refer to a fault by its index here. */
+  /** In chronological order. Other fields refer to a fault by its index in this array. */
   readonly faults: readonly Fault[]
   readonly failovers: readonly Failover[]
   readonly anomalies: readonly ReportedAnomaly[]
-  /** The first is the one that the checks were made with; the others are compared with it. */
+  /** The final reads. The checks use the first, and the others are compared with it. */
   readonly readBack: readonly ReadBack[]
   readonly timeline: Timeline
-  /** Who led how many partitions, as steps without overlap for each node. */
+  /** How many partitions each node led over time. The spans of one node do not overlap. */
   readonly leaders: readonly LeaderSpan[]
   readonly nodesDown: readonly DownSpan[]
   readonly metrics: readonly MetricSample[]
-  /** Only in the scenario `exactly-once`. */
+  /** Present only for the `exactly-once` scenario. */
   readonly pipeline?: PipelineFigures
 }
 
 export interface PipelineFigures {
   /** The output topic. */
   readonly topic: string
-  /** Transactions, as the workers reported them. */
+  /** The number of committed transactions, as reported by the workers. */
   readonly committed: number
   readonly aborted: number
   readonly workersKilled: number
   /** Workers that were paused, replaced, and then resumed. */
   readonly zombies: number
-  /** Records. Null: the pipeline did not finish, so the output was not checked whole. */
+  /** The numbers of records checked, or null if the pipeline did not finish and the output was only partly checked. */
   readonly checked: { readonly inputs: number; readonly outputs: number } | null
 }
 
-/** All that the engine finds out. The verdict follows from it (`verdictOf`). */
+/** A report without its verdict, which `chaosVerdict` derives from these findings. */
 export type Findings = Omit<ChaosReport, 'verdict'>
 
 export interface Machine {
   readonly cores: number
   readonly memoryBytes: number
-  /** `linux x64, Node.js 24.21.0`. */
+  /** For example `linux x64, Node.js 24.21.0`. */
   readonly platform: string
-  /** The average over a minute before the run began: a busy machine explains slow failovers. */
+  /** The one-minute load average before the run. A busy machine explains slow failovers. */
   readonly load: number
 }
 
-/** How the run ended. Each text is a sentence with its full stop. */
+/** How the run ended. Each `text` is a complete sentence. */
 export type ChaosEnd =
   | { readonly how: 'complete' }
-  /** By a person or a signal, before all rounds were done. What was acknowledged until then may still have been checked. */
+  /** A user or a signal stopped the run early. The records acknowledged until then may still have been checked. */
   | { readonly how: 'interrupted'; readonly text: string }
-  /** All faults were taken back, and the cluster did not serve again in time: `Partition 3 had no leader after 60 s.` */
+  /** The cluster did not recover in time after all faults were repaired: `Partition 3 had no leader after 60 s.` */
   | { readonly how: 'not-recovered'; readonly text: string }
-  /** The run itself could not go on: `Port 19092 is taken.` */
+  /** The harness itself failed: `Port 19092 is taken.` */
   | { readonly how: 'broken'; readonly text: string }
 
 export interface ChaosVerdict {
-  /** True only for `passed`: the exit code is 0. */
+  /** True only if the outcome is `passed`, which means exit code 0. */
   readonly ok: boolean
-  /** `inconclusive`: nothing wrong was found, but not enough was checked to say so. */
+  /** `inconclusive` means that nothing wrong was found, but too little was checked to pass. */
   readonly outcome: 'passed' | 'failed' | 'inconclusive'
-  /** `Nothing was lost.` */
+  /** A short summary, such as `Nothing was lost.` */
   readonly headline: string
   readonly sentences: readonly string[]
 }
 
-/** Counted in records. Attempted = acknowledged + failed + indeterminate. */
+/** Record counts. Invariant: attempted = acknowledged + failed + indeterminate. */
 export interface Totals {
   readonly attempted: number
   readonly acknowledged: number
-  /** Certainly not written. */
+  /** Records that were definitely not written. */
   readonly failed: number
-  /** The client never heard, or was told that it is unknown: both outcomes are right. */
+  /** Records with no response or an unknown outcome. They may be present or absent. */
   readonly indeterminate: number
-  /** Of the indeterminate ones, those that were found in the log. */
+  /** The indeterminate records that were found in the log. */
   readonly indeterminateFound: number
-  /** Found in the log at the end. */
+  /** Records found in the final read. */
   readonly read: number
-  /** Acknowledged and not there, although it should be. */
+  /** Acknowledged records that are missing, in violation of the guarantees. */
   readonly lost: number
-  /** Acknowledged after the last moment that a backup had whole, and gone with the cluster. */
+  /** Records acknowledged after the backup's recovery point and lost with the cluster, which is permitted. */
   readonly forgone: number
-  /** Copies beyond the first. */
+  /** Extra copies of records, not counting the first. */
   readonly duplicated: number
-  /** Not in the order in which one producer sent them. */
+  /** Records that are out of their producer's send order. */
   readonly reordered: number
 }
 
-/** A stretch of the scenario: `before`, `leader killed`, `healed`. What several rounds did in it is counted together. */
+/** A phase of the scenario, such as `before`, `leader killed` or `healed`. Its figures are summed over all rounds. */
 export interface Phase {
   readonly name: string
   /** One per round. */
@@ -129,15 +128,15 @@ export interface Phase {
   readonly acknowledged: number
   readonly failed: number
   readonly indeterminate: number
-  /** By Kafka's name of the error, or the client's: how many records ended so. */
+  /** The number of unacknowledged records per error, keyed by Kafka's or the client's error name. */
   readonly errors: Readonly<Record<string, number>>
-  /** From sending to acknowledgement, over all records of all rounds; null: none was acknowledged. */
+  /** Produce latency over all records of all rounds, or null if none was acknowledged. */
   readonly latencyMs: LatencyFigures | null
   /** The longest time without any acknowledgement while records were waiting for one, in the worst round. */
   readonly unavailableMs: number
   /** What should happen, as a sentence: `Writes go on after at most 5 s.` */
   readonly expectation: string
-  /** What happened instead, a sentence for each round that did otherwise. Empty: it was met. */
+  /** One sentence for each round that did not meet the expectation. Empty if all did. */
   readonly unmet: readonly string[]
 }
 
@@ -148,29 +147,29 @@ export interface LatencyFigures {
 }
 
 export type FaultKind =
-  /** SIGKILL, started again later. */
+  /** SIGKILL, with a restart later. */
   | 'kill'
-  /** Stopped in order, as for a rolling restart. */
+  /** A graceful shutdown, as in a rolling restart. */
   | 'stop'
-  /** SIGSTOP, continued later. */
+  /** SIGSTOP, with SIGCONT later. */
   | 'pause'
-  /** Cut off from other nodes. */
+  /** A network partition between the node and its peers. */
   | 'partition'
   | 'disk-full'
   /** Bytes on disk were changed. */
   | 'corruption'
-  /** Killed, and the disk is gone. */
+  /** The node was killed and its disk was lost. */
   | 'destruction'
-  /** What `--fault-command` did. */
+  /** A fault injected by `--fault-command`. */
   | 'command'
 
 export interface Fault {
   readonly kind: FaultKind
-  /** For a label: `node 2 killed`. */
+  /** A short label, such as `node 2 killed`. */
   readonly text: string
   readonly node: number | null
   readonly fromMs: number
-  /** Taken back: the process runs again, the link is up. Null: it still lasted at the end, or has no length. */
+  /** When the fault was repaired. Null if it was still active at the end of the run, or has no duration. */
   readonly toMs: number | null
 }
 
@@ -179,54 +178,54 @@ export type FailoverKind =
   | 'new leader'
   /** From the fault until the next acknowledgement of a record sent after it. */
   | 'next acknowledgement'
-  /** From the start of a node that came back until it was ready. */
+  /** From a node's restart until it was ready. */
   | 'recovery'
-  /** From the start of a node that came back until all of its replicas were in sync. */
+  /** From a node's restart until all of its replicas were in sync. */
   | 'back in sync'
-  /** From the last moment that the backup has whole to the fault that destroyed the cluster. */
+  /** From the backup's recovery point to the fault that destroyed the cluster. */
   | 'not in the backup'
-  /** From that fault until the first record could be read in the new cluster. */
+  /** From the cluster's destruction until the first record could be read in the new cluster. */
   | 'first record restored'
-  /** From that fault until the new cluster had everything. */
+  /** From the cluster's destruction until the restore was complete. */
   | 'all restored'
 
 export interface Failover {
   readonly what: FailoverKind
   readonly ms: number
-  /** Index of the fault that it followed. */
+  /** The index of the fault that caused this failover. */
   readonly fault: number
 }
 
 export interface ReportedAnomaly {
   readonly name: AnomalyName
-  /** `chaos-3` (a partition), a group, a topic. */
+  /** The affected partition (such as `chaos-3`), group or topic. */
   readonly where: string
   readonly text: string
   readonly records: readonly AnomalyRecord[]
-  /** A command. */
+  /** The command line that reproduces the run. */
   readonly reproduce: string
 }
 
-/** The whole log, read from its start to its end by one client after everything had healed. */
+/** The result of one client reading the entire log after all faults were repaired. */
 export type ReadBack =
   | {
       readonly client: string
-      /** `different`: from what the first client read; `text` says in what. */
+      /** Whether this read matches the first client's. If it is `different`, `text` describes the difference. */
       readonly result: 'equal' | 'different'
       readonly records: number
       readonly seconds: number
       readonly text: string
     }
-  /** `text`: why, as a sentence: `librdkafka is not installed.` */
+  /** `text` gives the reason as a sentence: `librdkafka is not installed.` */
   | { readonly client: string; readonly result: 'skipped' | 'failed'; readonly text: string }
 
-/** Slices of equal length from the start of the run. */
+/** Time series in slices of `everyMs`, counted from the start of the run. */
 export interface Timeline {
   readonly everyMs: number
   /** Records acknowledged in each slice, and records that failed or became indeterminate in it. */
   readonly acknowledged: readonly number[]
   readonly failed: readonly number[]
-  /** Of the records acknowledged in the slice; null: none. */
+  /** The p99 latency of the records acknowledged in each slice, or null if there were none. */
   readonly latencyP99Ms: readonly (number | null)[]
 }
 
@@ -244,7 +243,7 @@ export interface DownSpan {
   readonly how: 'killed' | 'paused' | 'cut off' | 'stopped'
 }
 
-/** What one node's `/metrics` said; a series with labels is summed under its name. */
+/** One scrape of a node's `/metrics`. Labelled series are summed under their metric name. */
 export interface MetricSample {
   readonly atMs: number
   readonly label: 'before' | 'during' | 'after'
@@ -254,28 +253,28 @@ export interface MetricSample {
   readonly values: Readonly<Record<string, number>>
 }
 
-/** What the engine tells while it runs. */
+/** Receives the progress of a run for display. */
 export interface LiveView {
   phase(name: string): void
   progress(now: RunProgress): void
-  /** One line worth keeping: `node 2 killed`. */
+  /** Prints a line that stays on screen, such as `node 2 killed`. */
   note(text: string): void
-  /** Nothing is drawn afterwards; the cursor is as it was. */
+  /** Ends the view and restores the cursor. Nothing is drawn afterwards. */
   done(): void
 }
 
 export interface RunProgress {
   readonly elapsedMs: number
-  /** Null: as long as it takes. */
+  /** The expected total duration, or null if it is unknown. */
   readonly totalMs: number | null
   readonly acknowledgedPerSecond: number
   readonly acknowledged: number
   readonly failed: number
   readonly indeterminate: number
-  /** Partitions led, by node; every node of the cluster has its entry. */
+  /** The number of partitions that each node leads. Every node has an entry. */
   readonly leaders: Readonly<Record<number, number>>
   readonly down: readonly number[]
-  /** Those that last now: `node 2 killed`. */
+  /** The labels of the active faults, such as `node 2 killed`. */
   readonly faults: readonly string[]
   readonly round: number
   readonly rounds: number

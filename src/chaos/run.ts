@@ -1,5 +1,5 @@
-// One run from its first node to its findings: a cluster, a topic, steady load, the rounds of the scenario, the last reading,
-// and the check of the whole history. Whatever goes wrong on the way, what was found until then is handed over.
+// One chaos run from start to finish: it sets up a cluster and a topic, runs the scenario's rounds under load, reads the log back and
+// checks the history. If a step fails, it still returns the findings so far.
 
 import { messageOfError } from '../base/error-text.ts'
 import { Failure } from '../base/failure.ts'
@@ -29,7 +29,7 @@ import { kafkaAddresses } from './subject.ts'
 import { realTime } from './processes/process.ts'
 import { Tail } from './tail.ts'
 
-/** After everything was mended, for what clients still wait for. */
+/** How long to wait for in-flight records after all faults are repaired. */
 const SETTLE_MS_MAX = 20_000
 
 export class ChaosRun {
@@ -55,7 +55,8 @@ export class ChaosRun {
   }
 
   /**
-   * Never fails for what the cluster does; with Failure where the run is not possible here. All processes are gone when it is over.
+   * Runs the scenario. Cluster failures become findings and are never thrown. Throws `Failure` if the run is impossible on this
+   * machine. All child processes have exited when it returns.
    */
   async run(): Promise<Findings> {
     const machine = machineNow()
@@ -87,7 +88,7 @@ export class ChaosRun {
     })
   }
 
-  /** What the checks judged and what the nodes told their clients, for whoever looks for the cause of something; after `run`. */
+  /** The checked history and the nodes' metadata changes, for debugging. Available after `run`. */
   get evidence(): Evidence {
     return {
       'history.jsonl': this.#recorder.history(),
@@ -123,7 +124,7 @@ export class ChaosRun {
     }
   }
 
-  /** Undefined, or what ended the reading before its time. */
+  /** Stops the tailing consumers. Returns a `not-recovered` end if one had failed, otherwise undefined. */
   async #endTail(): Promise<ChaosEnd | undefined> {
     try {
       await this.#tail?.close()
@@ -184,7 +185,7 @@ export class ChaosRun {
     return this.#disaster
   }
 
-  /** The rounds; whatever comes of them, what was sent is settled afterwards if the cluster still works. */
+  /** Runs the rounds. However they end, it then waits for the outcomes of in-flight records if the cluster still works. */
   async #breakThings(parts: StageParts): Promise<ChaosEnd> {
     const stage = new Stage(parts)
     const { scenario, repeat } = this.#options
@@ -201,7 +202,7 @@ export class ChaosRun {
     }
     await stage.settled()
     if (end.how === 'interrupted' && parts.disaster?.isOpen !== true) {
-      // Whoever stops a run still wants to know whether anything was lost.
+      // Repair the cluster even after an interrupt, because the user still wants to know whether anything was lost.
       const last = new Stage({ ...parts, stopping: new Stopping() })
       await last.mend()
       await last.whole()

@@ -1,35 +1,35 @@
-// What a scenario is. It breaks and mends through its stage while the load goes on; everything else (load, history, figures, the
-// last reading) is the run's.
+// The definition of a scenario. A scenario injects and repairs faults through its `Stage` while the load runs. The run handles
+// everything else: load, history, figures and the final read.
 
 import type { Stage } from './stage.ts'
 
-/** A scenario that scales its cluster has up to so many nodes more than `--nodes`. */
+/** A scenario that scales its cluster uses up to this many nodes more than `--nodes`. */
 export const EXTRA_NODES = 2
 
 export interface Scenario {
   readonly name: string
-  /** One sentence with its full stop. */
+  /** A one-sentence description. */
   readonly what: string
-  /** One round; `--repeat` runs several on the same cluster. Everything is mended when it returns. */
+  /** Runs one round. `--repeat` runs several on the same cluster. Remaining faults are repaired after it returns. */
   readonly run: (stage: Stage, roundMs: number) => Promise<void>
-  /** It sends by itself, phase by phase (`stage.send`); else the load is steady. */
+  /** True if the scenario sends records itself in each phase (`stage.send`). Otherwise the load is continuous. */
   readonly stepwise?: boolean
-  /** As long as the user says (`--minutes`). */
+  /** True if the user sets the round's duration with `--minutes`. */
   readonly lasts?: boolean
-  /** It cuts links between nodes. */
+  /** True if the scenario cuts links between nodes, which requires proxies. */
   readonly proxied?: boolean
-  /** It is backed up, lost and restored (`stage.disaster`). */
+  /** True if the cluster is backed up, destroyed and restored (`stage.disaster`). */
   readonly backedUp?: boolean
-  /** A transactional pipeline copies the load to another topic (`stage.pipeline`). */
+  /** True if a transactional pipeline copies the load to another topic (`stage.pipeline`). */
   readonly transactional?: boolean
-  /** It scales its cluster (`stage.operator`), which starts with so many nodes, given `--nodes`. */
+  /** Set if the scenario scales its cluster (`stage.operator`). Returns the initial cluster size for a given `--nodes`. */
   readonly founders?: (nodes: number) => number
-  /** Each node has a small disk of its own, which can be filled. */
+  /** Whether each node gets its own small file system, which can be filled. */
   readonly smallDisks?: true | 'if possible'
-  /** Of each record's value. Default: 200. */
+  /** The size of each record's value. Default: 200. */
   readonly recordBytes?: number
-  /** How long its client tries to deliver a record. Default: longer than any outage. */
+  /** The producer's delivery timeout. Default: longer than any outage. */
   readonly deliveryMs?: number
-  /** About how long a round takes; where that is for the user to say, this is what they said. */
+  /** The approximate duration of a round, or the value of `--minutes` if that applies. */
   readonly roundMs: number
 }

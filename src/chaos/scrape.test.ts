@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { difference } from './compare.ts'
 import { valuesIn } from './scrape.ts'
 
-test('series of a name are summed, buckets left out', () => {
+test('series with the same name are summed, and histogram buckets are skipped', () => {
   const text = [
     '# HELP chronik_elections_total Elections.',
     '# TYPE chronik_elections_total counter',
@@ -17,7 +17,7 @@ test('series of a name are summed, buckets left out', () => {
   assert.deepEqual(valuesIn(text), { chronik_elections_total: 5, chronik_commit_duration_seconds_sum: 0.25 })
 })
 
-test('two readings are compared record by record', () => {
+test('two reads of the log are compared record by record', () => {
   const record = (offset: number, token: string, digest = '1 2') => ({ offset, token, digest })
   const log = [[record(0, 'a/0'), record(1, 'a/1')], []]
   assert.equal(difference(log, structuredClone(log)), undefined)

@@ -1,4 +1,4 @@
-// Asks nodes for their metrics.
+// Scrapes the nodes' `/metrics` endpoints.
 
 import { type NetAddress, NetError } from '../env/network.ts'
 import { callHttp } from '../env/node/http-client.ts'
@@ -7,7 +7,7 @@ import type { MetricSample } from './report-data.ts'
 
 const ANSWER_MS_MAX = 1_000
 
-/** Of each node that answers; `atMs` since 1970. */
+/** Returns one sample for each node that responds. `atMs` is Unix time. */
 export async function scrape(
   nodes: ReadonlyMap<number, NetAddress>,
 ): Promise<Pick<MetricSample, 'atMs' | 'node' | 'values'>[]> {
@@ -18,7 +18,7 @@ export async function scrape(
         const { status, body } = await callHttp(address, call)
         return status === 200 ? [{ atMs: nowMs(), node, values: valuesIn(body) }] : []
       } catch (error) {
-        if (error instanceof NetError) return [] // it was just killed, or is overloaded
+        if (error instanceof NetError) return [] // the node was just killed or is overloaded
         throw error
       }
     }),
@@ -26,7 +26,7 @@ export async function scrape(
   return samples.flat()
 }
 
-/** Of Prometheus' text: the series of a name summed, without the buckets of histograms. */
+/** Parses the Prometheus text format. Series with the same name are summed, and histogram buckets are skipped. */
 export function valuesIn(text: string): Record<string, number> {
   const values: Record<string, number> = {}
   for (const line of text.split('\n')) {

@@ -1,10 +1,10 @@
-// How large records may be where disks are small and the run is long.
+// Tests the choice of record size for long runs on small disks.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { fittingBytes } from './small-disk.ts'
 
-test('short runs write what they want, long ones what fits, and never less than a record needs', () => {
+test('short runs keep their record size, and long runs shrink it to fit but not below the minimum', () => {
   assert.equal(fittingBytes(16_000, 4_000), 16_000)
   assert.equal(fittingBytes(4_000, 480_000), 533)
   assert.equal(fittingBytes(4_000, 1e9), 200)

@@ -1,4 +1,4 @@
-// A file system of its own for one node, small enough to be filled: in memory, so that nothing of this machine's disk is touched.
+// A dedicated file system for one node, small enough to fill. It is a tmpfs, so the machine's real disk is not affected.
 
 import { spawnSync } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs'
@@ -7,9 +7,9 @@ import { messageOfError } from '../base/error-text.ts'
 import { Failure } from '../base/failure.ts'
 import { run } from './processes/process.ts'
 
-/** Beside the records: a node needs 100 MB for its journal, and keeps a quarter of a file system this small in reserve. */
+/** Space in addition to the records. A node needs 100 MB for its journal and reserves a quarter of a file system this small. */
 const SPARE_MB = 256
-/** What a run writes to each node's at most, since it is this machine's memory. */
+/** The most that a run writes to each node, because a tmpfs uses the machine's memory. */
 const RECORDS_MB_MAX = 256
 const RECORD_BYTES_MIN = 200
 const PIECE_BYTES = 1024 * 1024
@@ -22,7 +22,7 @@ export class SmallDisk {
     process.prependOnceListener('exit', this.#unmountNow)
   }
 
-  /** With room for so many bytes of records. Fails with Failure where mounting is not permitted. */
+  /** Mounts a tmpfs with space for `recordsBytes` of records. Throws `Failure` if mounting is not permitted. */
   static async mount(directory: string, recordsBytes: number): Promise<SmallDisk> {
     mkdirSync(directory, { recursive: true })
     const size = `size=${SPARE_MB + Math.ceil(recordsBytes / 1e6)}m`
@@ -34,7 +34,7 @@ export class SmallDisk {
     )
   }
 
-  /** As an operator enlarges a volume while it is in use. */
+  /** Resizes the file system while it is mounted, as an operator would enlarge a volume. */
   async resize(megabytes: number): Promise<void> {
     const refused = await mount('-o', `remount,size=${megabytes}m`, this.#directory)
     if (refused !== undefined) throw new Failure(`${this.#directory} could not be resized: ${refused}`)
@@ -44,7 +44,7 @@ export class SmallDisk {
     return path.join(this.#directory, 'filler')
   }
 
-  /** Until not a byte more fits. */
+  /** Writes a filler file until the file system is completely full. */
   fill(): void {
     const file = openSync(this.#filler, 'a')
     try {
@@ -65,13 +65,13 @@ export class SmallDisk {
     await run('umount', unmounting(this.#directory))
   }
 
-  /** Whoever ends the run at once does not want it to stay either. */
+  /** Unmounts synchronously at process exit, so that an aborted run leaves no mount behind. */
   readonly #unmountNow = (): void => {
     spawnSync('umount', unmounting(this.#directory), { stdio: 'ignore' })
   }
 }
 
-/** One for each node. Fails with Failure where mounting is not permitted; what is mounted by then is in `disks`, too. */
+/** Mounts one disk per node. Throws `Failure` if mounting is not permitted, leaving the disks mounted so far in `disks`. */
 export async function mountSmallDisks(
   cluster: { readonly ids: readonly number[]; dataOf(id: number): string },
   recordsBytes: number,
@@ -82,12 +82,12 @@ export async function mountSmallDisks(
   }
 }
 
-/** How large `count` records may be, at most `wanted` bytes: a long run writes smaller ones. */
+/** The record size, at most `wanted` bytes, at which `count` records fit on a small disk. */
 export function fittingBytes(wanted: number, count: number): number {
   return Math.max(RECORD_BYTES_MIN, Math.min(wanted, Math.floor((RECORDS_MB_MAX * 1e6) / count)))
 }
 
-/** Lazily: whoever still has a file open there does not keep it in the way. */
+/** A lazy unmount, so that open files do not block it. */
 function unmounting(directory: string): string[] {
   return ['--lazy', directory]
 }
@@ -102,7 +102,7 @@ function wrote(file: number, bytes: Uint8Array): boolean {
   }
 }
 
-/** Undefined, or why it was refused. */
+/** Runs `mount` and returns the error message, or undefined on success. */
 async function mount(...args: readonly string[]): Promise<string | undefined> {
   try {
     const { code, stderr } = await run('mount', args)

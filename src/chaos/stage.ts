@@ -1,5 +1,5 @@
-// What a scenario works with: it breaks nodes and mends them, waits, and says which phase it is in. Everything is noted in the
-// journal, and told to the view.
+// The API for scenarios: inject and repair faults, wait, and mark phases. Every action is recorded in the journal and shown in the
+// live view.
 
 import { messageOfError } from '../base/error-text.ts'
 import type { Prng } from '../env/sim/prng.ts'
@@ -18,32 +18,32 @@ import { scrape } from './scrape.ts'
 import type { Stopping } from './stopping.ts'
 import type { ChaosCluster } from './subject.ts'
 
-/** The faults were taken back, and the cluster does not serve as before. */
+/** Thrown when the cluster does not recover after its faults were repaired. */
 export class NotRecovered extends Error {}
 
 export interface StageParts {
-  /** After a disaster others are in the places of these four. */
+  /** A disaster replaces this field and the next three. */
   subject: ChaosCluster
   monitor: Monitor
   driver: Driver
-  /** Steady, unless the scenario sends by itself. */
+  /** The continuous load, or undefined if the scenario sends records itself. */
   load: RunningLoad | undefined
-  /** All that there were; the last is at work. */
+  /** All load drivers so far. The last one is active. */
   readonly drivers: readonly Driver[]
   readonly journal: Journal
   readonly view: LiveView
-  /** Decides all choices. */
+  /** The seeded source of all random choices. */
   readonly chance: Prng
   readonly partitions: readonly number[]
   readonly stopping: Stopping
-  /** Of scenarios that are backed up. */
+  /** Set only for scenarios that back up the cluster. */
   disaster: Disaster | undefined
-  /** Of scenarios that scale their cluster. */
+  /** Set for scenarios that scale their cluster. */
   readonly operator: Operator | undefined
-  /** Of transactional scenarios. */
+  /** Set only for transactional scenarios. */
   readonly pipeline: Pipeline | undefined
   readonly readEverything: () => Promise<void>
-  /** See believer.ts. */
+  /** Connects a client that keeps treating `node` as the leader. See `believe`. */
   readonly believe: (node: number, partitions: readonly number[]) => Promise<() => Promise<void>>
 }
 
@@ -55,7 +55,7 @@ const mended: Readonly<Record<MendName, string>> = {
 }
 
 const WHOLE_MS_MAX = 60_000
-/** Of a fault: when its metrics are looked at. */
+/** How long after a fault its `during` metrics are scraped. */
 const DURING_MS = 700
 
 export class Stage {
@@ -79,7 +79,7 @@ export class Stage {
     return Math.floor(this.ids.length / 2) + 1
   }
 
-  /** The records that are sent while `body` runs are judged by `expectation`. */
+  /** Runs `body` as a named phase. The records sent during it are checked against `expectation`. */
   async phase(name: string, expectation: Expectation, body: () => Promise<void>): Promise<void> {
     const { journal, view } = this.#parts
     view.phase(name)
@@ -91,7 +91,7 @@ export class Stage {
     }
   }
 
-  /** Sends for so long, and waits until each record is settled. */
+  /** Sends records for `ms`, and waits until each has an outcome. */
   async send(ms: number): Promise<void> {
     const { driver, stopping } = this.#parts
     const count = Math.max(1, Math.round((driver.rate * ms) / 1000))
@@ -102,14 +102,14 @@ export class Stage {
     return this.#parts.stopping.sleep(ms)
   }
 
-  /** The node that leads most partitions. */
+  /** The node that leads the most partitions. */
   busiest(): number {
     const { monitor, partitions } = this.#parts
     const led = (id: number) => partitions.filter((which) => monitor.leader(which) === id).length
     return this.ids.toSorted((a, b) => led(b) - led(a))[0] ?? 1
   }
 
-  /** Nodes that are not as they should be. */
+  /** The nodes with an active fault. */
   get broken(): number[] {
     return [...new Set(this.#parts.journal.open.map(({ node }) => node))]
   }
@@ -136,17 +136,17 @@ export class Stage {
     return this.#parts.subject.hasSmallDisks
   }
 
-  /** Since some moment before the first round. */
+  /** The time since this stage was created, shortly before the first round. */
   get elapsedMs(): number {
     return nowMs() - this.#startedMs
   }
 
-  /** Nodes whose files may be damaged: a minority, the same ones in all rounds, so that every record stays whole somewhere. */
+  /** The nodes whose files may be corrupted. They are a fixed minority, so that every record keeps an intact copy. */
   get unlucky(): readonly number[] {
     return this.#unlucky
   }
 
-  /** All nodes, in an order of chance. */
+  /** All node ids in random order. */
   shuffled(): number[] {
     const drawn = this.ids.map((id) => ({ id, place: this.chance.next() }))
     return drawn.toSorted((a, b) => a.place - b.place).map(({ id }) => id)
@@ -155,9 +155,9 @@ export class Stage {
   async break(how: BreakageName, ...nodes: readonly number[]): Promise<void> {
     const { subject, journal, view } = this.#parts
     this.#parts.stopping.check()
-    // How long others take to be in sync again says nothing from here on.
+    // Stop timing earlier recoveries, because the new fault would distort them.
     for (const one of journal.breaks) if (one.toMs !== undefined) one.isOver = true
-    // Nothing that the next cluster tells can be compared with one that is gone.
+    // Metrics of a replacement cluster cannot be compared with those of a destroyed one.
     const isCompared = how !== 'destroy'
     const before = await this.#samples(isCompared && nodes.length === 1)
     const struck = nodes.map((node) => this.#struck(how, node, nodes))
@@ -180,7 +180,7 @@ export class Stage {
     })
   }
 
-  /** Clients of these nodes that will not hear of others. */
+  /** Connects clients that will keep treating these nodes as leaders. */
   #believers(struck: readonly Break[]): Promise<(() => Promise<void>)[]> {
     const led = struck.filter(({ orphans }) => orphans.length > 0)
     return Promise.all(led.map(({ node, orphans }) => this.#parts.believe(node, orphans)))
@@ -206,16 +206,16 @@ export class Stage {
     }
   }
 
-  /** Takes back what was done to these nodes, or to all; resolves when that is done. */
+  /** Repairs the faults of these nodes, or of all nodes if none is given. */
   async mend(...nodes: readonly number[]): Promise<void> {
     const { journal } = this.#parts
     const open = journal.open.filter(({ node }) => nodes.length === 0 || nodes.includes(node))
     await Promise.all(open.map((one) => this.#mendOne(one)))
   }
 
-  /** Starts a node again without waiting for it: it may be killed while it starts. If it ends by itself, `whole` tells. */
+  /** Restarts a node without waiting, so that it can be killed during startup. If it exits by itself, `whole` reports that. */
   launch(node: number): void {
-    // How long that takes tells nothing: it may be killed again meanwhile.
+    // Do not time this recovery, because the node may be killed again before it completes.
     for (const one of this.#parts.journal.open) if (one.node === node) one.isOver = true
     this.#later(() => this.mend(node))
   }
@@ -234,12 +234,12 @@ export class Stage {
     view.note(`node ${one.node} ${mended[mend]}`)
   }
 
-  /** Reads all that is there from the leaders, as a consumer that begins at the start. */
+  /** Reads the whole topic from the leaders, like a consumer that starts at the earliest offset. */
   async readEverything(): Promise<void> {
     await this.#parts.stopping.before(this.#parts.readEverything())
   }
 
-  /** Resolves when every node names a leader and all replicas in sync for each partition. Throws NotRecovered after a minute. */
+  /** Waits until every node reports a leader and a full ISR for each partition. Throws `NotRecovered` after a minute. */
   async whole(): Promise<void> {
     const { monitor, partitions, stopping, journal } = this.#parts
     const missing = await monitor.whole({
@@ -264,7 +264,7 @@ export class Stage {
     if (last !== undefined) this.#keep(last, 'after', await this.#samples(true))
   }
 
-  /** What goes on beside the scenario has ended. */
+  /** Waits for the stage's background tasks to finish. */
   async settled(): Promise<void> {
     await Promise.allSettled(this.#looking)
   }
@@ -284,7 +284,7 @@ export class Stage {
     void going.catch(() => undefined).finally(() => this.#looking.delete(going))
   }
 
-  /** What each running node tells now. Nothing where it is no use to ask. */
+  /** Scrapes the metrics of all running nodes, or returns nothing unless `wanted`. */
   async #samples(wanted: boolean): Promise<Omit<MetricSample, 'fault' | 'label'>[]> {
     if (!wanted) return []
     const { http, running } = this.#parts.subject

@@ -1,4 +1,4 @@
-// The end that a person asks for: whatever the run waits for then fails with Stopped, so that it goes on to cleaning up.
+// Cancellation of a run by the user. Everything that the run waits for then rejects with `Stopped`, so it proceeds to cleanup.
 
 import { sleepFor } from '../env/retry.ts'
 import { realTime } from './processes/process.ts'
@@ -11,7 +11,7 @@ export class Stopping {
   readonly signal: AbortSignal = this.#stop.signal
   #reason: string | undefined
 
-  /** A sentence; undefined: nobody asked. */
+  /** Why the run was cancelled, as a sentence, or undefined if it was not. */
   get reason(): string | undefined {
     return this.#reason
   }

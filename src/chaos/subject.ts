@@ -1,30 +1,30 @@
-// The cluster that is broken, whoever started it.
+// The interface of the cluster under test, whether or not the run started it.
 
 import { hostPort } from '../base/hosts.ts'
 import type { NetAddress } from '../env/network.ts'
 import type { BreakageName, MendName } from './breakages.ts'
 
 export interface ChaosCluster {
-  /** Ascending. */
+  /** The node ids in ascending order. */
   readonly ids: readonly number[]
-  /** Where clients reach each node. */
+  /** The Kafka address of each node. */
   readonly kafka: ReadonlyMap<number, NetAddress>
-  /** Where each node tells its metrics; none is known of a cluster that was given. */
+  /** The HTTP address of each node, for metrics. Empty for an existing cluster. */
   readonly http: ReadonlyMap<number, NetAddress>
-  /** Disks can be filled. */
+  /** True if the nodes' disks can be filled. */
   readonly hasSmallDisks: boolean
-  /** Nodes that should answer now. */
+  /** The nodes that are expected to respond now. */
   readonly running: readonly number[]
-  /** Resolves when it is done, with the moment from which on it may have been. Fails where that is not possible, with why. */
+  /** Injects a fault and returns the approximate time at which it took effect. Throws if it cannot be injected. */
   break(node: number, how: BreakageName): Promise<number>
-  /** Resolves when the node answers. Fails when it does not in a minute. */
+  /** Repairs a fault and resolves when the node responds. Throws if it does not respond within a minute. */
   mend(node: number, how: MendName): Promise<void>
-  /** What the node said last; empty where nobody knows. */
+  /** The node's last log output, or '' if it is unavailable. */
   lastWords(node: number): string
   close(): Promise<void>
 }
 
-/** `host:port,…` of these nodes. */
+/** The bootstrap string (`host:port,…`) of these nodes. */
 export function kafkaAddresses(
   subject: Pick<ChaosCluster, 'ids' | 'kafka'>,
   ids: readonly number[] = subject.ids,

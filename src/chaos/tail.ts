@@ -1,5 +1,5 @@
-// A consumer that reads everything as it comes, so that the history also holds what was served while things were broken: a record
-// that was served and is not there in the end was never committed.
+// A consumer that tails the topic, so that the history includes what was served during faults. A record that was served but is
+// missing at the end was never committed.
 
 import { Cluster } from '../client/cluster.ts'
 import type { ClientEnv } from '../client/client-env.ts'
@@ -27,7 +27,7 @@ export class Tail {
     this.#consumer.assign(all.map((one) => ({ ...one, from: { offset: 0 } })))
     recorder.note(NAME, { kind: 'assign', positions: all.map((one) => ({ ...one, from: 0 })) })
     this.#reading = this.#read()
-    this.#reading.catch(() => undefined) // told to whoever closes it
+    this.#reading.catch(() => undefined) // `close()` reports the error
   }
 
   async #read(): Promise<void> {
@@ -41,7 +41,7 @@ export class Tail {
     }
   }
 
-  /** Fails with what ended the reading before, which nothing that is broken and mended should. */
+  /** Stops reading. Throws if the read loop had failed, which no repairable fault should cause. */
   async close(): Promise<void> {
     this.#closed = true
     this.#consumer.wakeUp()

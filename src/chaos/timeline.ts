@@ -1,4 +1,4 @@
-// How the run went over time: acknowledgements and failures in slices, and who led how many partitions.
+// Computes a run's time series: acknowledgements and failures per time slice, and each node's leader count.
 
 import type { Delivery } from './clients/driver.ts'
 import type { Seen } from './clients/monitor.ts'
@@ -10,7 +10,7 @@ import type { LeaderSpan, Timeline } from './report-data.ts'
 const SLICES_MAX = 600
 const SLICE_MS = [100, 200, 500, 1_000, 2_000, 5_000, 10_000, 30_000, 60_000] as const
 
-/** Times of the deliveries are in milliseconds since 1970, as is `startedMs`. */
+/** The deliveries' times and `startedMs` are Unix times in milliseconds. */
 export function timelineOf(deliveries: readonly Delivery[], startedMs: number, durationMs: number): Timeline {
   const everyMs = SLICE_MS.find((ms) => durationMs / ms <= SLICES_MAX) ?? 60_000
   const count = Math.max(1, Math.ceil(durationMs / everyMs))
@@ -30,8 +30,8 @@ export function timelineOf(deliveries: readonly Delivery[], startedMs: number, d
 }
 
 /**
- * Who led how many partitions, from what the nodes told: of each partition the newest epoch that anyone names counts. A node that is
- * killed leads nothing from then on.
+ * Computes how many partitions each node led over time. For each partition, the highest epoch that any node reported wins. A killed
+ * or stopped node leads nothing from that moment.
  */
 export function leaderSpans(
   log: readonly Seen[],

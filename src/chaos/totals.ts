@@ -1,11 +1,11 @@
-// What became of all records, counted from the history and from what was read in the end.
+// Counts the outcomes of all records, from the history and the final read.
 
 import type { Anomaly } from './history/anomaly.ts'
 import type { History } from './history/history.ts'
 import type { WholePartition } from './clients/whole-log.ts'
 import type { Totals } from './report-data.ts'
 
-/** `whole`: undefined when the log could not be read, so that nobody knows what is lost. `forgone`: as in Owed. */
+/** `whole` is undefined if the log could not be read, so losses are unknown. `forgone` holds the permitted losses (see `Owed`). */
 export function totalsOf(
   history: History,
   whole: readonly WholePartition[] | undefined,

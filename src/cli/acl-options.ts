@@ -1,4 +1,4 @@
-// What commands are told of access rules: which resource, and what is allowed or denied.
+// Parses the command-line options that describe ACLs: the resource, and the operations that are allowed or denied.
 
 import { type AclBinding, PatternType, Permission, ACL_OPERATIONS, WILDCARD } from '../security/acl-binding.ts'
 import { AclResource, CLUSTER_NAME } from '../security/rights.ts'
@@ -22,14 +22,14 @@ export const principalOf = (user: string): string => `User:${user}`
 
 type Pattern = Pick<AclBinding, 'resourceType' | 'resourceName' | 'patternType'>
 
-/** Undefined: none is given. */
+/** Returns undefined if the options name no resource. */
 export function patternOf(given: ResourceOptions): Pattern | undefined {
   const [one, another] = patternsOf(given)
   if (another !== undefined) throw usage('an ACL applies to one resource; give only one')
   return one
 }
 
-/** Of each resource that is given. */
+/** Returns one pattern for each resource that the options name. */
 export function patternsOf(given: ResourceOptions): readonly Pattern[] {
   const named = [
     { resourceType: AclResource.topic, name: given.topic },
@@ -67,7 +67,7 @@ export function checkNewAcls(acls: readonly AclBinding[], say: (text: string) =>
   for (const warning of warnings) say(`warning: ${warning}`)
 }
 
-/** As people write it: `describeConfigs`, `describe-configs`, `DESCRIBE_CONFIGS`. */
+/** Accepts any common spelling: `describeConfigs`, `describe-configs`, `DESCRIBE_CONFIGS`. */
 function operationOf(word: string, place: string): number {
   const plain = (name: string): string => name.replaceAll(/[-_]/g, '').toLowerCase()
   const found = Object.entries(ACL_OPERATIONS).find(([name]) => plain(name) === plain(word))

@@ -1,4 +1,4 @@
-// What may come next in a command line follows from the commands themselves.
+// Tests that shell completions are derived from the command definitions.
 
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
@@ -10,7 +10,7 @@ const namesOf: NamesOf = (kind) => Promise.resolve([`${kind}-1`, `${kind}-2`])
 const complete = async (line: string): Promise<string> =>
   (await completions(line.split(' '), commands, namesOf)).join(' ')
 
-test('commands, options, choices and names', async () => {
+test('completes commands, options, choices and names', async () => {
   for (const [line, found] of [
     ['cons', 'consume'],
     ['topic ', 'alter create delete describe list trim'],
@@ -35,7 +35,7 @@ test('commands, options, choices and names', async () => {
   assert.deepEqual(first, ['help', ...commands.map(({ name }) => name)].toSorted())
 })
 
-test('bash passes on what is typed, and takes what comes back', () => {
+test('the bash script passes on the typed words and uses the returned completions', () => {
   const script = `chronik() { printf '%s\\n' "$#" "\${@:4}" 'a b'; }
 ${SCRIPTS.bash}
 COMP_WORDS=(chronik topic ''); COMP_CWORD=2; _chronik; printf '%s|' "\${COMPREPLY[@]}"`

@@ -1,15 +1,14 @@
-// What may come next in a command line that is being typed: commands and options from their own definitions, and names of topics and
-// groups from the cluster.
+// Computes shell completions: commands and options from their definitions, and topic and group names from the cluster.
 
 import type { Command, Option } from 'commander'
 import type { CommandEntry } from './commands.ts'
 
-/** Names that the cluster knows, or the user's profiles; nothing where it does not answer soon. */
+/** Looks up topic or group names in the cluster, or the user's profile names. Returns none if the cluster does not respond quickly. */
 export type NamesOf = (kind: 'topic' | 'group' | 'profile', words: readonly string[]) => Promise<readonly string[]>
 
 /**
- * `words` are those behind the program's name, the last of which is being typed and may be empty. Nothing comes back where a shell's
- * own idea, which is a file, is best.
+ * Returns the completions of the last of `words`, which are the arguments after the program name. The last word may be empty. Returns
+ * nothing where the shell's default, file name completion, is best.
  */
 export async function completions(
   words: readonly string[],
@@ -53,7 +52,7 @@ async function candidatesFor(
 
 interface Followed {
   readonly command: Command
-  /** How many of its arguments are there. */
+  /** The number of positional arguments typed so far. */
   readonly given: number
   /** The option whose value comes next. */
   readonly open: Option | undefined
@@ -80,7 +79,7 @@ function follow(command: Command, words: readonly string[]): Followed {
   return { command: at, given, open }
 }
 
-/** To be read by the shells when they start. */
+/** The completion scripts that the shells source at startup. */
 export const SCRIPTS = {
   bash: `_chronik() {
   local IFS=$'\\n'

@@ -1,4 +1,4 @@
-// The options that `produce` and `consume` share for the form of keys and values.
+// The key and value format options that `produce` and `consume` share.
 
 import { Option } from 'commander'
 import { PRIMITIVE_FORMATS, type PrimitiveFormat } from '../base/primitive-formats.ts'
@@ -13,5 +13,5 @@ export function formatOption(part: 'key' | 'value'): Option {
   return new Option(`--${part}-format <format>`, description).choices(PRIMITIVE_FORMATS)
 }
 
-/** A shell passes `'\t'` on as two characters. */
+/** Converts `\t` to a tab, because a shell passes `'\t'` as two characters. */
 export const separatorOf = (text: string | undefined): string | undefined => (text === '\\t' ? '\t' : text)

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// The entry point of the command line. It checks the runtime before anything that an older one can't load, and turns on
-// the compile cache before anything large.
+// The CLI's entry point. It checks the Node.js version before importing anything that an older one cannot load, and enables the
+// compile cache before importing anything large.
 
 import { olderNode, useCompileCache } from '../env/node/runtime.ts'
 import { prepareLookUps } from '../env/node/look-ups.ts'
@@ -18,7 +18,7 @@ if (older !== undefined) {
   useCompileCache()
   endAsOthers()
   outliveTerminal()
-  // Who reads the help through `head` has seen enough; that is no failure.
+  // EPIPE is not a failure: the user may be piping the help into `head`.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') throw error
   })

@@ -1,6 +1,6 @@
-// Paths as a person gives them.
+// Resolves user-supplied paths, and shortens paths for display.
 
-/** With `/`, without `.` and `..`. */
+/** Resolves the path against the working directory, and removes `.` and `..` segments. */
 export function absolutePath(path: string, world: { readonly workingDirectory: string }): string {
   const joined = path.startsWith('/') ? path : `${world.workingDirectory}/${path}`
   const parts: string[] = []
@@ -11,7 +11,7 @@ export function absolutePath(path: string, world: { readonly workingDirectory: s
   return `/${parts.join('/')}`
 }
 
-/** As short as a person would write it: relative where that is below the working directory. */
+/** Shortens a path for display: it is made relative if it is under the working directory. */
 export function shownPath(path: string, world: { readonly workingDirectory: string }): string {
   const below = `${world.workingDirectory}/`
   if (!path.startsWith(below)) return path

@@ -1,5 +1,4 @@
-// The command line as a whole: which command is meant, help, version, and what the exit code is (0 done, 1 failed, 2 asked
-// wrongly).
+// The top level of the CLI: command dispatch, help, version, and exit codes (0 success, 1 failure, 2 usage error).
 
 import { Command, CommanderError } from 'commander'
 import { stackOfError } from '../base/error-text.ts'
@@ -15,8 +14,8 @@ const about = `An event log that speaks the Kafka protocol and does not lose ack
 Exit codes: 0 success, 1 failure, 2 usage error.`
 
 /**
- * Runs one command line (without the program's own name); resolves to the exit code. `prepare` comes first, and may fail as a command
- * may.
+ * Runs one command line, given without the program name, and returns the exit code. `prepare` runs first, and its errors are reported
+ * like a command's.
  */
 export async function runProgram(
   args: readonly string[],
@@ -63,7 +62,7 @@ export async function programFor(args: readonly string[], table: readonly Comman
   return program
 }
 
-/** Commander quotes what it does not understand, which may be a password: `--set ssl.key.password secret`, `--password=secret`. */
+/** Redacts the arguments that Commander quotes in errors, which may be passwords: `--set ssl.key.password secret`, `--password=secret`. */
 function withoutValues(message: string): string {
   return withoutSecrets(message)
     .replace(/^(error: too many arguments.* but got \d+): [^]*\.(\n?)$/, '$1.$2')
@@ -76,7 +75,7 @@ function descendants(command: Command): Command[] {
 
 function report(error: unknown): 0 | 1 | 2 {
   if (error instanceof CommanderError) {
-    // It has already printed the help, the version, or what is wrong. Help that was asked for has code 0.
+    // Commander has already printed the help, the version or the error. Explicitly requested help exits with 0.
     return error.exitCode === 0 ? 0 : 2
   }
   if (error instanceof Failure) {

@@ -1,4 +1,4 @@
-// The world of the commands that talk with a cluster over HTTP.
+// The real I/O dependencies of the commands that use the HTTP API.
 
 import { callHttp } from '../env/node/http-client.ts'
 import { readSecretFile } from '../env/node/secret-file.ts'

@@ -1,4 +1,4 @@
-// The real world of the commands that talk to a cluster.
+// The real I/O dependencies of the commands that talk to a cluster.
 
 import { RepeatableInput } from '../env/node/repeatable-input.ts'
 import { programProblem, startJob } from '../env/node/run-job.ts'

@@ -1,5 +1,4 @@
-// Records as text: what `consume --json` prints is what `produce --json` takes, for any bytes; and every wrong line
-// is named.
+// Tests records as text: `produce --json` reads back what `consume --json` prints, for any bytes, and errors name the invalid line.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -17,7 +16,7 @@ const hex = (bytes: Uint8Array | null): string | null => (bytes === null ? null 
 const ODD_AS_TEXT = String.raw`b\u000a\u001b[2K\u009b2K\u202e`
 const DEFAULTS = { topic: 't', partition: undefined, headers: [] }
 
-test('JSON lines carry every record there and back', () => {
+test('every record survives a round trip through JSON lines', () => {
   const content = fc.option(fc.oneof(fc.uint8Array(), fc.string({ unit: 'binary' }).map(text)))
   const header = fc.tuple(fc.string(), fc.option(fc.string()))
   fc.assert(
@@ -45,7 +44,7 @@ test('JSON lines carry every record there and back', () => {
   )
 })
 
-test('JSON lines: other values as JSON, dates as text, what is wrong is named', () => {
+test('JSON lines accept non-string values and dates as text, and errors name the problem', () => {
   const take = (line: string) => recordFromJson(line, 4, DEFAULTS)
   assert.equal(hex(take('{"value": {"a": [1, true]}}').value), hex(text('{"a":[1,true]}')))
   assert.equal(take('{"timestamp": "2026-01-31T12:00:00Z"}').timestampMs, 1_769_860_800_000)
@@ -87,7 +86,7 @@ test('input is cut at line feeds, wherever its chunks end', async () => {
   )
 })
 
-test('base64 is taken as programs write it', () => {
+test('base64 is accepted in its common variants', () => {
   for (const [given, bytes] of [
     ['/+8A', 'ffef00'],
     ['_-8A', 'ffef00'],
@@ -101,13 +100,13 @@ test('base64 is taken as programs write it', () => {
   }
 })
 
-test('tables line up, numbers to the right', () => {
+test('table columns are aligned, with numbers on the right', () => {
   const rows = [
     ['a', 1],
     ['long name', 20],
   ]
   assert.equal(textTable(['name', 'count'], rows), 'name       count\na              1\nlong name     20\n')
-  // Clients choose names: none may write to the terminal what looks like another line, or like nothing.
+  // Clients choose names, so a name must not be able to fake a line in the terminal or make text invisible.
   assert.equal(textTable(['a'], [['b\n\u001b[2K\u009b2K\u202e']]).split('\n')[1], ODD_AS_TEXT)
   assert.deepEqual(
     [1, 2].map((n) => plural(n, 'record')),
@@ -116,7 +115,7 @@ test('tables line up, numbers to the right', () => {
   assert.deepEqual([1, 999, 1000, 2_500_000].map(bytesText), ['1 byte', '999 bytes', '1.0 kB', '2.5 MB'])
 })
 
-test('JSON lines keep numbers as they were written, and headers that are no text', () => {
+test('JSON lines preserve numbers exactly, and binary headers', () => {
   const line = '{"key": 12345678901234567891, "value": {"id": 9007199254740993, "price": 1.10}}'
   const record = recordFromJson(line, 1, DEFAULTS)
   assert.equal(Buffer.from(record.key!).toString(), '12345678901234567891')

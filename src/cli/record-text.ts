@@ -1,5 +1,5 @@
-// Records as text: JSON in, for `produce`; lines out, for `consume`. JSON lines carry everything, and what `consume --json` prints
-// `produce --json` takes.
+// Converts between records and text: parses JSON for `produce`, and formats lines for `consume`. JSON lines are lossless, so `produce
+// --json` reads what `consume --json` prints.
 
 import { messageOfError } from '../base/error-text.ts'
 import type { ConsumedRecord } from '../client/consumer/consumer.ts'
@@ -13,7 +13,7 @@ import type { DecodedParts, RecordPart } from '../schemas/records/decoder.ts'
 import type { PartFormats, PrimitiveParts } from '../schemas/records/primitives.ts'
 import { textFrom } from './text-encoding.ts'
 
-/** What holds for every record, unless it says otherwise. */
+/** The defaults for every record, which a JSON record can override. */
 export interface RecordDefaults {
   readonly topic: string
   readonly partition: number | undefined
@@ -24,14 +24,14 @@ export interface RecordDefaults {
 }
 
 export interface InputRecord extends ProducerRecord {
-  /** From 1. Only where there is an encoder, for its errors. */
+  /** The input line number, from 1. Set only if there is an encoder, which uses it in errors. */
   readonly line?: number
 }
 
-/** A part that was decoded holds its JSON. */
+/** A record to print. A key or value that was decoded with a schema has been replaced by its JSON. */
 export interface PrintedRecord extends ConsumedRecord {
   readonly decoded?: DecodedParts
-  /** A part that was decoded with a format holds its text. */
+  /** The results of --key-format and --value-format. A part decoded this way has been replaced by its text. */
   readonly primitives?: PrimitiveParts
 }
 
@@ -39,7 +39,7 @@ export function withLine(record: ProducerRecord, line: number, format: RecordDef
   return format.encoder === undefined ? record : { ...record, line }
 }
 
-/** For a line or a row, whose key and value are still text. Throws Failure. */
+/** Encodes the text key and value of a line or row with --key-format and --value-format. Throws `Failure`. */
 export function withFormats(record: ProducerRecord, line: number, format: RecordDefaults): InputRecord {
   if (format.formats === undefined) return withLine(record, line, format)
   const wrong = (what: string): Failure => new Failure(`line ${line}: ${what}`)
@@ -63,7 +63,7 @@ function inFormat(
 
 export interface OutputFormat {
   readonly json: boolean
-  /** What to print between key and value; undefined: print no key. */
+  /** The text between key and value. If undefined, the key is not printed. */
   readonly keySeparator: string | undefined
 }
 
@@ -136,13 +136,13 @@ export function recordFromJson(text: string, line: number, defaults: RecordDefau
   }
 }
 
-/** Missing in TypeScript's own types: what `JSON.stringify` writes as it stands. */
+/** TypeScript's types lack these functions. `rawJSON` wraps text that `JSON.stringify` emits verbatim. */
 const { rawJSON, isRawJSON } = JSON as unknown as {
   readonly rawJSON: (text: string) => unknown
   readonly isRawJSON: (value: unknown) => boolean
 }
 
-/** Numbers as they were written: one of more than 53 bits, as ids often are, would become another. */
+/** Parses the fields with numbers kept as source text, because an integer of more than 53 bits, such as an id, would be rounded. */
 function exactFields(text: string): ReadonlyMap<string, unknown> {
   const exact = (_: string, value: unknown, context?: { readonly source?: string }): unknown =>
     typeof value === 'number' && context?.source !== undefined ? rawJSON(context.source) : value
@@ -157,7 +157,7 @@ function isIndex(value: unknown): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value < 2 ** 31
 }
 
-/** A number is milliseconds, as `consume --json` prints it, however small it is. */
+/** Parses the timestamp field. A number is always milliseconds, however small, because that is what `consume --json` prints. */
 function timestampFrom(value: unknown, wrong: (what: string) => Failure): number | undefined {
   if (value === undefined || value === null) return undefined
   if (typeof value === 'number' && Number.isSafeInteger(value)) return value
@@ -169,7 +169,7 @@ function timestampFrom(value: unknown, wrong: (what: string) => Failure): number
   throw wrong(`the timestamp ${found.message}`)
 }
 
-/** What a schema will encode. Null is a tombstone, unless `consume --decode` says that a schema produced it. */
+/** Returns the JSON for a schema to encode. Null is a tombstone, unless `consume --decode` marked it as decoded with a schema. */
 function jsonFrom(
   fields: ReadonlyMap<string, unknown>,
   name: RecordPart,
@@ -183,7 +183,7 @@ function jsonFrom(
   return encoder.encode(JSON.stringify(value))
 }
 
-/** Text as it is, null as null, base64 from the field of that name, any other JSON value as JSON. */
+/** Returns the bytes of a key or value: a string as is, null as null, the `…Base64` field decoded, and any other value as JSON. */
 function contentFrom(
   fields: ReadonlyMap<string, unknown>,
   name: 'key' | 'value',
@@ -207,8 +207,8 @@ function contentFrom(
 }
 
 /**
- * Either alphabet, with or without its padding, in one line or, as `base64` prints it, in several. Node alone would skip what is no
- * base64, and give other bytes.
+ * Decodes base64 in either alphabet, with or without padding, on one line or several. Validates first, because Node would skip
+ * invalid characters and return wrong bytes.
  */
 function fromBase64(text: string, name: string, wrong: (what: string) => Failure): Uint8Array {
   const [, digits, padding = ''] = /^([\w+/-]*)(={0,2})$/.exec(text.replace(/\s+/g, '')) ?? []
@@ -231,7 +231,7 @@ function bytesFrom(value: unknown, wrong: (what: string) => Failure): Uint8Array
   )
 }
 
-/** An object, or a list of [name, value]. */
+/** Parses headers given as an object or as an array of [name, value] pairs. */
 function headersFrom(value: unknown, wrong: (what: string) => Failure): RecordHeader[] {
   if (value === undefined || value === null) return []
   const pairs: unknown = Array.isArray(value)
@@ -314,8 +314,8 @@ function contentTo(name: 'key' | 'value', bytes: Uint8Array | null): Record<stri
 }
 
 /**
- * An object where it keeps the headers and their order, which a name that is a number or comes twice would not. All values are
- * in base64 where one of them is no text.
+ * Formats headers as an object, or as pairs if a numeric or repeated name would change their order or drop one. All values are base64
+ * if any of them is not text.
  */
 function headersTo(headers: readonly RecordHeader[]): Record<string, unknown> {
   if (headers.length === 0) return {}

@@ -1,11 +1,11 @@
-// Text comes out the same however it was saved, wherever its pieces end; what is no text is told of.
+// Tests that text decodes the same in every encoding and at any chunk boundaries, and that invalid text is reported.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { notText, TextConverter, textFrom, textOfFile } from './text-encoding.ts'
 
-/** A saved text as it was: what is no text becomes a byte that never occurs in UTF-8. */
+/** Converts the chunks to UTF-8. Invalid input becomes a byte that never occurs in UTF-8. */
 function convert(chunks: readonly Uint8Array[], encoding?: string): Buffer {
   const converter = new TextConverter(encoding)
   const parts = chunks.map((chunk) => converter.push(chunk))
@@ -22,14 +22,14 @@ const savedAs: Readonly<Record<string, (text: string) => Buffer>> = {
   'both of it': utf16be,
 }
 
-/** Cuts `bytes` at some places. */
+/** Splits `bytes` into chunks at the given positions. */
 export function cutAt(bytes: Uint8Array, places: readonly number[]): Uint8Array[] {
   const ends = places.map((place) => place % (bytes.length + 1)).toSorted((a, b) => a - b)
   return [...ends, bytes.length].map((end, i) => bytes.subarray(ends[i - 1] ?? 0, end))
 }
 
-test('text is the same in whatever way it was saved', () => {
-  // JSON and tables begin with a character of ASCII.
+test('text decodes the same from every supported encoding', () => {
+  // JSON and CSV begin with an ASCII character.
   const rest = fc.oneof(fc.string({ unit: 'grapheme' }), fc.constantFrom('\uFFFD', '\uFEFF', '😀😀'))
   const text = rest.map((some) => `{${some.replaceAll('\0', '')}`)
   fc.assert(
@@ -42,18 +42,18 @@ test('text is the same in whatever way it was saved', () => {
   )
 })
 
-test('an encoding of one byte a character has to be named', () => {
+test('a single-byte encoding must be named explicitly', () => {
   const latin1 = Buffer.from('Café crème', 'latin1')
   assert.equal(textFrom(convert([latin1])), undefined)
   assert.match(notText(latin1, 'UTF-8'), /intended text is "Café crème", add --encoding windows-1252/)
   assert.equal(textFrom(convert([latin1], 'latin1')), 'Café crème')
   assert.equal(textFrom(convert([Buffer.of(0x80)], 'windows-1252')), '€')
-  // A byte order mark says more than a person who saved another file in another way.
+  // A byte order mark overrides the encoding that the user named.
   assert.equal(textFrom(convert([Buffer.from('\uFEFFé')], 'latin1')), 'é')
   assert.throws(() => new TextConverter('klingon'), /--encoding: unknown encoding klingon/)
 })
 
-test('text that is cut in the middle of a character is none', () => {
+test('text that is truncated in the middle of a character is invalid', () => {
   for (const [bytes, encoding] of [
     [Buffer.from('\uFEFFab', 'utf16le').subarray(0, -1), undefined],
     [Buffer.from('\uFEFFa\ud83d', 'utf16le'), undefined],
@@ -65,7 +65,7 @@ test('text that is cut in the middle of a character is none', () => {
   }
 })
 
-test('short input comes out at once, or at its end', () => {
+test('short input is emitted at once, or when it ends', () => {
   const converter = new TextConverter()
   assert.equal(textFrom(converter.push(Buffer.from('{}\n'))), '{}\n')
   for (const bytes of [[], [0x61], [0xef], [0xef, 0xbb]]) {
@@ -73,7 +73,7 @@ test('short input comes out at once, or at its end', () => {
   }
 })
 
-test('a file is text however it was saved, or the line that is none is named', () => {
+test('a file is decoded from any supported encoding, or its invalid line is reported', () => {
   for (const [way, save] of Object.entries(savedAs)) {
     for (const lineEnd of ['\n', '\r\n', '\r']) {
       assert.equal(textOfFile(save(`a = "é"${lineEnd}b = 1`), 'x.toml'), 'a = "é"\nb = 1', way)

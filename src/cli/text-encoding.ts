@@ -1,35 +1,35 @@
-// Text as people, Windows and spreadsheets save it, turned into UTF-8 without a byte order mark. UTF-16 shows by its first bytes;
-// an encoding of one byte a character (Latin-1) does not, so it has to be named, and what is no UTF-8 is refused by whoever reads.
+// Converts text, as editors, Windows and spreadsheets save it, to UTF-8 without a byte order mark. UTF-16 is detected from the first
+// bytes. A single-byte encoding (Latin-1) cannot be detected and must be named. Callers reject output that is not valid UTF-8.
 
 import { isUtf8 } from 'node:buffer'
 import { TextDecoder } from 'node:util'
 import { usage } from '../base/failure.ts'
 
-/** Stands in the output where the input had no character, since it never occurs in UTF-8. */
+/** Marks invalid input in the output. This byte never occurs in UTF-8. */
 const NO_CHARACTER = Uint8Array.of(0xff)
 const NO_BYTES = new Uint8Array(0)
 
 interface Decoder {
-  /** As the Encoding Standard names it. */
+  /** The encoding's name in the WHATWG Encoding Standard. */
   readonly encoding: string
-  /** UTF-8, with NO_CHARACTER where there was none. */
+  /** Returns UTF-8, with `NO_CHARACTER` in place of invalid input. */
   push(chunk: Uint8Array): Uint8Array
   end(): Uint8Array
 }
 
-/** Takes input in pieces that may end anywhere. */
+/** A streaming converter to UTF-8. Chunks may end in the middle of a character. */
 export class TextConverter {
-  /** Undefined once the encoding is known. */
+  /** The first bytes, buffered until the encoding is known. Undefined afterwards. */
   #head: Uint8Array | undefined = NO_BYTES
-  /** Undefined where the input is taken for UTF-8, and left as it is. */
+  /** Undefined if the input is assumed to be UTF-8 and passed through unchanged. */
   #decoder: Decoder | undefined
 
-  /** `encoding` as the Encoding Standard names it; it counts where the input does not begin with a byte order mark. */
+  /** `encoding` is a WHATWG Encoding Standard label. A byte order mark in the input overrides it. */
   constructor(encoding?: string) {
     this.#decoder = encoding === undefined ? undefined : decoderOf(encoding)
   }
 
-  /** For messages. */
+  /** The encoding's name, for error messages. */
   get encoding(): string {
     return (this.#decoder?.encoding ?? 'utf-8').toUpperCase()
   }
@@ -44,7 +44,7 @@ export class TextConverter {
     return this.#begin(head)
   }
 
-  /** What was held back. */
+  /** Returns any bytes still buffered at the end of the input. */
   end(): Uint8Array {
     const rest = this.#head === undefined ? NO_BYTES : this.#begin(this.#head)
     return this.#decoder === undefined ? rest : Buffer.concat([rest, this.#decoder.end()])
@@ -62,7 +62,7 @@ export class TextConverter {
   }
 }
 
-/** `input` through a converter. */
+/** Streams `input` through the converter. */
 export async function* converted(
   input: AsyncIterable<Uint8Array>,
   converter: TextConverter,
@@ -71,18 +71,18 @@ export async function* converted(
   yield converter.end()
 }
 
-/** The text of UTF-8, or undefined for what is none. A byte order mark stays. */
+/** Decodes UTF-8, or returns undefined if it is invalid. A byte order mark is kept. */
 export function textFrom(bytes: Uint8Array): string | undefined {
   if (!isUtf8(bytes)) return undefined
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()
 }
 
-/** The text of a whole file, without a byte order mark, and with line feeds. Undefined where it is none. */
+/** Decodes a whole file, removes its byte order mark and normalizes line endings. Returns undefined if it is not valid text. */
 export function wholeTextOf(bytes: Uint8Array): string | undefined {
   return textFrom(savedAsUtf8(bytes, new TextConverter()))?.replaceAll(/\r\n?/g, '\n')
 }
 
-/** The same. Fails with the line that is none. */
+/** Like `wholeTextOf`, but throws a usage error that names the first invalid line. */
 export function textOfFile(bytes: Uint8Array, path: string): string {
   const text = wholeTextOf(bytes)
   if (text !== undefined) return text
@@ -95,7 +95,7 @@ export function textOfFile(bytes: Uint8Array, path: string): string {
 const savedAsUtf8 = (bytes: Uint8Array, converter: TextConverter): Buffer =>
   Buffer.concat([converter.push(bytes), converter.end()])
 
-/** Says of `bytes`, for which `textFrom` has no text, what is wrong and what to do. */
+/** Returns the error message, with advice, for `bytes` that `textFrom` could not decode. */
 export function notText(bytes: Uint8Array, encoding: string): string {
   if (encoding !== 'UTF-8') return `this is not ${encoding}, the encoding that the input appears to use`
   const guess = new TextDecoder('windows-1252').decode(bytes)
@@ -107,13 +107,13 @@ export function notText(bytes: Uint8Array, encoding: string): string {
   )
 }
 
-/** Undefined for UTF-8, which needs none. */
+/** Returns undefined for UTF-8, which needs no decoder. */
 function decoderOf(label: string): Decoder | undefined {
   let decoder: TextDecoder
   try {
     decoder = new TextDecoder(label)
   } catch {
-    // A RangeError, which says nothing but this.
+    // The RangeError carries no further information.
     throw usage(
       `--encoding: unknown encoding ${label}; supported are utf-8, utf-16le, windows-1252, iso-8859-2, shift_jis and others`,
     )
@@ -121,7 +121,7 @@ function decoderOf(label: string): Decoder | undefined {
   const { encoding } = decoder
   if (encoding === 'utf-8') return undefined
   if (encoding === 'utf-16le' || encoding === 'utf-16be') return new Utf16(encoding)
-  // The older encodings have no replacement character of their own.
+  // Legacy encodings cannot encode U+FFFD, so it always marks invalid input.
   return {
     encoding,
     push: (chunk) => encode(decoder.decode(chunk, { stream: true }), /\uFFFD/),
@@ -129,11 +129,11 @@ function decoderOf(label: string): Decoder | undefined {
   }
 }
 
-/** TextDecoder would not tell a replacement character in the text from half a character. */
+/** Decodes UTF-16 by hand, because TextDecoder cannot distinguish a literal U+FFFD from an unpaired surrogate. */
 class Utf16 implements Decoder {
   readonly encoding: 'utf-16le' | 'utf-16be'
   #begun = false
-  /** The beginning of a character. */
+  /** The bytes of an incomplete character at the end of the last chunk. */
   #rest: Uint8Array = NO_BYTES
 
   constructor(encoding: 'utf-16le' | 'utf-16be') {
@@ -158,12 +158,12 @@ class Utf16 implements Decoder {
   }
 }
 
-/** Whether a byte order mark, or half a character of UTF-16, may still become whole. */
+/** Whether more bytes are needed, because `head` may be an incomplete byte order mark or UTF-16 code unit. */
 function isUndecided(head: Uint8Array): boolean {
   return head.length < 2 || (head.length < 3 && head[0] === 0xef && head[1] === 0xbb)
 }
 
-/** What the first bytes say; undefined where they say nothing. Text holds no zero bytes, so one of the first two means UTF-16. */
+/** Detects the encoding from the first bytes, or returns undefined. Text has no zero bytes, so one in the first two implies UTF-16. */
 function encodingOf(head: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' | undefined {
   const [first, second, third] = head
   if (first === 0xef && second === 0xbb && third === 0xbf) return 'utf-8'

@@ -1,4 +1,4 @@
-// What the client needs of the world. It runs over the ports alone, so it works in the simulator.
+// The client's I/O dependencies. It uses only these ports, so it also runs in the simulator.
 
 import type { Env } from '../env/env.ts'
 

@@ -1,21 +1,20 @@
-// The errors of the client. What matters most about a failed request is whether it may have taken effect all the same; each
-// error says so.
+// The client's errors. The key fact about a failed request is whether it may still have taken effect, and each error says so.
 
 import { errorMessage, errorName, isRetriable, type ErrorName } from '../protocol/error-codes.ts'
 
 export type RequestFault =
-  /** It was never handed to the connection: certainly not done. */
+  /** The request was never written to the connection, so it certainly had no effect. */
   | 'not-sent'
-  /** The connection ended before the answer came. */
+  /** The connection closed before the response arrived. */
   | 'lost'
-  /** No answer in time; the connection is given up, since answers come in order. */
+  /** No response arrived in time. The connection is closed, because responses arrive in order. */
   | 'timed-out'
-  /** The broker does not speak a version that we do. Certainly not done. */
+  /** The broker and this client share no version of the API. The request certainly had no effect. */
   | 'unsupported'
-  /** An answer that can't be read. */
+  /** The response could not be decoded. */
   | 'malformed'
 
-/** A request got no answer that could be read. */
+/** A request got no valid response. */
 export class RequestError extends Error {
   override readonly name = 'RequestError'
   readonly fault: RequestFault
@@ -23,13 +22,13 @@ export class RequestError extends Error {
     super(message, options)
     this.fault = fault
   }
-  /** Whether the broker may have done what was asked. */
+  /** Whether the request may have taken effect on the broker. */
   get mayBeDone(): boolean {
     return this.fault === 'lost' || this.fault === 'timed-out' || this.fault === 'malformed'
   }
 }
 
-/** The broker answered with a Kafka error. */
+/** The broker responded with a Kafka error code. */
 export class KafkaError extends Error {
   override readonly name = 'KafkaError'
   readonly error: ErrorName
@@ -38,7 +37,7 @@ export class KafkaError extends Error {
   readonly retriable: boolean
   /** The message without the name of the error. */
   readonly explanation: string
-  /** `detail`: the broker's own message, where it sent one. */
+  /** `detail` is the broker's own error message, if it sent one. */
   constructor(code: number, context: string, detail?: string | null) {
     const reason = detail ?? errorMessage(code)
     super(`${context}: ${errorName(code)}: ${reason}`)
@@ -54,10 +53,10 @@ export function throwIfError(code: number, context: string, detail?: string | nu
   if (code !== 0) throw new KafkaError(code, context, detail)
 }
 
-/** `refused`: the broker does not let the user in, which no other try changes. */
+/** `refused` means that authentication or authorization failed, which a retry will not fix. */
 type ClientErrorCode = 'closed' | 'timed-out' | 'invalid' | 'buffer-full' | 'refused'
 
-/** The client was closed, or a call needs what it was not given. */
+/** An error in the client itself, as when it was closed, got invalid arguments, or could not authenticate. */
 export class ClientError extends Error {
   override readonly name = 'ClientError'
   readonly code: ClientErrorCode
@@ -67,7 +66,7 @@ export class ClientError extends Error {
   }
 }
 
-/** Whether a later try, perhaps at another node, may succeed. */
+/** Whether a retry, perhaps at another node, may succeed. */
 export function isTransient(error: unknown): boolean {
   if (error instanceof KafkaError) return error.retriable
   if (error instanceof RequestError) return error.fault !== 'unsupported'

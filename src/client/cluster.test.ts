@@ -1,4 +1,4 @@
-// Who is asked for what only the controller does, while nodes disagree about who that is.
+// Tests which node gets controller requests while the nodes disagree about who the controller is.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -10,10 +10,10 @@ import { FakeBroker } from './testing/fake-broker.ts'
 const NODES = [1, 2, 3].map((nodeId) => ({ nodeId, host: `node-${nodeId}`, port: 9092 }))
 
 for (const homeFirst of [false, true]) {
-  test(`what a node refuses is asked of the controller, home first: ${homeFirst}`, async () => {
+  test(`a request that a node refuses is sent to the controller, homeFirst: ${homeFirst}`, async () => {
     for (let seed = 1; seed <= 10; seed++) {
       const simulation = new Simulation(seed)
-      // The first node names the one that was the controller before; the others know better.
+      // Node 1 still reports the previous controller, and the others report the current one.
       const knows = (nodeId: number) => () => (nodeId === 1 ? 2 : 3)
       for (const { nodeId, host, port } of NODES) {
         const peers = NODES.filter((node) => node.nodeId !== nodeId)

@@ -1,5 +1,5 @@
-// What the client knows of the cluster: its nodes, its topics and who leads each partition, and the connections to
-// them. Kept up to date when someone asks (`refresh`), as callers do when a node says that it does not lead.
+// The client's view of the cluster: its nodes, topics and partition leaders, and the connections to the nodes. Metadata is updated on
+// demand (`refresh`), which callers do when a node reports that it is not the leader.
 
 import type { Brand } from '../base/brand.ts'
 import type { NetAddress } from '../env/network.ts'
@@ -11,15 +11,15 @@ import type { ClientEnv } from './client-env.ts'
 import { ClientError, RequestError, throwIfError } from './client-error.ts'
 import { BrokerConnection, CONNECTION_DEFAULTS, format, type ConnectionOptions } from './connection.ts'
 
-/** Past it, whoever can be asked something else is: others lead about a second after a leader has fallen silent. */
+/** After a node is silent for this long, the client also tries other nodes. A silent leader is replaced in about a second. */
 export const SILENT_MS = 1_000
 const ASKED_BESIDE_MAX = 2
 
 export interface BootstrapOptions extends ConnectionOptions {
   readonly bootstrap: readonly NetAddress[]
   /**
-   * What any node can do, the controller's work too, is asked of the bootstrap addresses first, in their order: for whoever lives
-   * beside a Chronik node, which passes on what it can't do itself. Absent: of any node, and of the controller.
+   * Prefers the bootstrap addresses, in order, for requests that any node can serve and for controller requests. It is meant for a
+   * client next to a Chronik node, which forwards what it cannot serve. By default these go to any node and to the controller.
    */
   readonly homeFirst?: boolean
 }
@@ -33,21 +33,21 @@ export interface NodeInfo {
 
 export interface TopicInfo {
   readonly name: string
-  /** Kafka's text form; zero where the broker is too old to tell. */
+  /** The topic id in Kafka's text form. Zero if the broker is too old to report it. */
   readonly topicId: string
   readonly internal: boolean
-  /** A Kafka error code; with one, there are no partitions. */
+  /** A Kafka error code. If it is not 0, `partitions` is empty. */
   readonly errorCode: number
-  /** By index. */
+  /** Indexed by partition number. */
   readonly partitions: readonly PartitionInfo[]
 }
 
 export interface PartitionInfo {
   readonly partition: number
   readonly errorCode: number
-  /** -1: none at the moment. */
+  /** The leader's node id, or -1 if there is currently no leader. */
   readonly leader: number
-  /** -1: unknown. */
+  /** -1 if unknown. */
   readonly leaderEpoch: number
   readonly replicas: readonly number[]
   readonly inSyncReplicas: readonly number[]
@@ -55,15 +55,15 @@ export interface PartitionInfo {
 
 export interface ClusterInfo {
   readonly clusterId: string | null
-  /** -1: none at the moment. */
+  /** -1 if there is currently no controller. */
   readonly controllerId: number
   readonly nodes: readonly NodeInfo[]
   readonly topics: readonly TopicInfo[]
 }
 
 /**
- * Requests of one lane share a connection per node, and so wait for one another's answers. Whoever waits long (a consumer's
- * fetches, a group member's joins) has a lane of its own.
+ * Requests in one lane share a connection per node, and so wait for each other's responses. Long-running requests, such as a
+ * consumer's fetches and a group member's joins, get their own lane.
  */
 export type RequestLane = 'main' | Brand<string, 'Lane'>
 
@@ -89,12 +89,12 @@ export class Cluster {
     return this.#options.requestTimeoutMs
   }
 
-  /** As of the last refresh that named it and found it. */
+  /** The cached metadata, from the last refresh that requested and found the topic. */
   topic(name: string): TopicInfo | undefined {
     return this.#topics.get(name)
   }
 
-  /** The node that leads the partition, as far as is known. */
+  /** The partition's leader according to the cached metadata. */
   leaderOf(topic: string, partition: number): { node: NodeInfo; epoch: number } | undefined {
     const info = this.#topics.get(topic)?.partitions[partition]
     const node = info === undefined ? undefined : this.#nodes.get(info.leader)
@@ -102,8 +102,8 @@ export class Cluster {
   }
 
   /**
-   * Before a topic is deleted, or created. Call what it returns once that has succeeded, with the id of what was created: what
-   * was known under the name before is gone for good, whatever a node that is behind may still say.
+   * Call this before deleting or creating a topic. On success, call the returned function, with the new id after a creation. The
+   * previous topic of that name is then ignored, even if a node with stale metadata still reports it.
    */
   replacingTopic(name: string): (created?: string) => void {
     const replaced = this.#incarnations.replacing(name, this.#topics.get(name)?.topicId)
@@ -114,7 +114,7 @@ export class Cluster {
     }
   }
 
-  /** A produce or fetch answer named a new leader (KIP-951): taken over if it is newer. */
+  /** Records a leader from a Produce or Fetch response (KIP-951), if its epoch is newer than the known one. */
   learnLeader(topic: string, partition: number, leader: { node: NodeInfo; epoch: number }): void {
     const info = this.#topics.get(topic)
     const known = info?.partitions[partition]
@@ -126,8 +126,8 @@ export class Cluster {
   }
 
   /**
-   * Asks any node for the state of the cluster and of the topics named, or of all. Topics that do not exist come with
-   * an error code. Equal requests under way at the same time are one. Throws RequestError when no node answers.
+   * Fetches metadata for the named topics, or all, from any node. Nonexistent topics have an error code. Identical concurrent calls
+   * share one request. Throws RequestError if no node responds.
    */
   refresh(
     topics: readonly string[] | 'all',
@@ -141,7 +141,7 @@ export class Cluster {
     return refresh
   }
 
-  /** A connection to the node, opened if need be. Throws RequestError, ClientError `closed`. */
+  /** Returns the lane's connection to the node, and opens it if necessary. Throws RequestError, ClientError `closed`. */
   async connectionTo(node: NetAddress, lane: RequestLane = 'main'): Promise<BrokerConnection> {
     if (this.#closed) throw new ClientError('closed', 'the client is closed')
     const key = `${lane} ${format(node)}`
@@ -152,7 +152,7 @@ export class Cluster {
     return opening
   }
 
-  /** A connection to any node that answers: known ones first, then the bootstrap addresses. Throws RequestError. */
+  /** Connects to any responsive node: known nodes first, or with `homeFirst` the bootstrap addresses first. Throws RequestError. */
   async anyConnection(homeFirst = this.#options.homeFirst === true): Promise<BrokerConnection> {
     const tried = new Set<string>()
     const silent: Promise<BrokerConnection>[] = []
@@ -167,7 +167,7 @@ export class Cluster {
         const connection = await raceTimeout(this.env.timers, opening, SILENT_MS)
         if (connection !== undefined && connection.silentMs < SILENT_MS) return connection
         silent.push(opening)
-        // It may fail when nobody waits for it any more.
+        // Handle a failure that comes after the caller has stopped waiting.
         opening.catch((error: unknown) => (failure = error))
       } catch (error) {
         if (error instanceof ClientError) throw error
@@ -180,8 +180,8 @@ export class Cluster {
   }
 
   /**
-   * A connection to the controller, or to any node where none is known. `elsewhere`: the home node could not pass it on, which may
-   * be cut off from the others. Throws RequestError.
+   * Connects to the controller, or to any node if none is known. `elsewhere` bypasses the `homeFirst` node, which failed to forward
+   * the request and may be partitioned from the others. Throws RequestError.
    */
   async controllerConnection(elsewhere = false): Promise<BrokerConnection> {
     if (this.#options.homeFirst === true && !elsewhere) return this.anyConnection()
@@ -190,31 +190,31 @@ export class Cluster {
     return controller === undefined ? this.anyConnection() : this.connectionTo(controller)
   }
 
-  /** Whether a response of the node is arriving right now, on any lane: it may be slow, but it is not frozen or cut off. */
+  /** Whether a response from the node is arriving on any lane. If so, the node may be slow, but it is not frozen or partitioned. */
   isReceivingFrom(node: NetAddress): boolean {
     return [...this.#established].some(
       (one) => one.isReceiving && one.silentMs < SILENT_MS && format(one.address) === format(node),
     )
   }
 
-  /** A lane of the caller's own, until it is given back. */
+  /** Allocates a lane for the caller's exclusive use. Release it with `closeLane`. */
   openLane(): RequestLane {
     return `lane-${this.#nextLane++}` as RequestLane
   }
 
-  /** Ends the lane's connections; requests in flight on it fail. */
+  /** Closes the lane's connections. Their in-flight requests fail. */
   closeLane(lane: RequestLane): void {
     for (const [key, opening] of this.#connections) {
       if (key.startsWith(`${lane} `)) this.#end(key, opening)
     }
   }
 
-  /** Forgets who the controller is, after a node said that it is not. */
+  /** Clears the cached controller, as after a node has responded that it is not the controller. */
   forgetController(): void {
     this.#controllerId = -1
   }
 
-  /** Ends every connection; requests in flight fail. */
+  /** Closes every connection. In-flight requests fail. */
   close(): void {
     this.#closed = true
     for (const [key, opening] of this.#connections) this.#end(key, opening)
@@ -242,7 +242,7 @@ export class Cluster {
     }
   }
 
-  /** Whoever it was said to lead is asked for again; where it still leads, the answer says so. */
+  /** Clears an unreachable node's roles as leader and controller from the cache, so that the next use refreshes the metadata. */
   #unreachable(address: NetAddress): void {
     const node = [...this.#nodes.values()].find((one) => format(one) === format(address))
     if (node === undefined) return
@@ -254,7 +254,7 @@ export class Cluster {
     }
   }
 
-  /** A closed connection makes room for the next one, unless that is there already. */
+  /** Removes a closed connection from the pool, unless a new one has already replaced it. */
   #forget(key: string, connection: BrokerConnection): void {
     this.#established.delete(connection)
     const current = this.#connections.get(key)
@@ -279,13 +279,13 @@ export class Cluster {
     return this.#take(answer, topics)
   }
 
-  /** Where a node says nothing for a while another one is asked as well: it may be frozen, or cut off. */
+  /** Sends a hedged request: if a node stays silent, another node is asked too, because the first may be frozen or partitioned. */
   async #askSomebody<T>(homeFirst: boolean | undefined, ask: (connection: BrokerConnection) => Promise<T>): Promise<T> {
     const asked: Promise<T>[] = []
     for (let i = 0; i <= ASKED_BESIDE_MAX; i++) {
       const connection = await this.anyConnection(homeFirst)
       asked.push(ask(connection))
-      // A second copy of a large response would only slow down the first.
+      // Keep waiting while the response is arriving, because a second copy of a large response would only slow down the first.
       do {
         const first = await raceTimeout(this.env.timers, Promise.race(asked), SILENT_MS)
         if (first !== undefined) return first
@@ -309,7 +309,7 @@ export class Cluster {
     return { clusterId: answer.clusterId, controllerId: answer.controllerId, nodes, topics }
   }
 
-  /** A node may answer with older leaders than another one told before; of the same topic, the newer epoch stays. */
+  /** Keeps the leader with the higher epoch for each partition, because a node may respond with stale metadata. */
   #newer(topic: TopicInfo): TopicInfo {
     const known = this.#topics.get(topic.name)
     if (known === undefined || known.topicId !== topic.topicId) return topic

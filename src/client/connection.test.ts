@@ -1,4 +1,4 @@
-// One connection in the simulated world: pipelining, timeouts, ends, answers that can't be read.
+// Tests one broker connection in the simulator: pipelining, timeouts, disconnects and malformed responses.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -36,7 +36,7 @@ function fault(promise: Promise<unknown>): Promise<RequestFault | 'none'> {
   )
 }
 
-test('requests pipeline, and wait beyond the bound of what may be in flight', async () => {
+test('requests are pipelined, and queue beyond the in-flight limit', async () => {
   for (const inFlightMax of [100, 2]) {
     const { simulation, connection } = await connected(() => 1, inFlightMax)
     const answers = Array.from({ length: 20 }, () => connection.request(metadata, ALL))
@@ -45,7 +45,7 @@ test('requests pipeline, and wait beyond the bound of what may be in flight', as
   }
 })
 
-test('without an answer in time the connection ends: sent requests are lost, waiting ones were not sent', async () => {
+test('a timeout closes the connection: sent requests are lost, and queued ones are reported as not sent', async () => {
   let slow = false
   const { simulation, connection } = await connected(() => (slow ? 5000 : 0), 2)
   slow = true
@@ -55,7 +55,7 @@ test('without an answer in time the connection ends: sent requests are lost, wai
   assert.equal(await simulation.settle(fault(connection.request(metadata, ALL))), 'not-sent')
 })
 
-test('a connection that ends loses what is in flight, and says so once', async () => {
+test('a closed connection fails its in-flight requests, and reports the close once', async () => {
   const { simulation, connection } = await connected(() => 100)
   let ends = 0
   connection.onClosed(() => ends++)
@@ -75,7 +75,7 @@ test('an API that the broker does not have is refused before anything is sent', 
   assert.equal(broker.requests.get(joinGroup.key), undefined)
 })
 
-test('who is told to wait sends nothing until then', async () => {
+test('a throttled client sends nothing until the throttle time has passed', async () => {
   const { simulation, connection } = await connected(() => 0, 100, 600)
   await simulation.settle(connection.request(metadata, ALL))
   const sinceMs = simulation.nowMs
@@ -84,7 +84,7 @@ test('who is told to wait sends nothing until then', async () => {
   connection.close()
 })
 
-test('nothing listens: not sent', async () => {
+test('a refused connection is reported as not sent', async () => {
   const simulation = new Simulation(2)
   simulation.host('broker').boot()
   const env = simulation.host('client').boot()
@@ -92,7 +92,7 @@ test('nothing listens: not sent', async () => {
   assert.equal(await simulation.settle(fault(opening)), 'not-sent')
 })
 
-test('a peer that is no broker is not waited for', async () => {
+test('a peer that is not a broker fails without waiting', async () => {
   const simulation = new Simulation(3)
   const broker = simulation.host('broker').boot()
   const listening = broker.network.listen(ADDRESS, (connection) => {

@@ -1,6 +1,6 @@
-// One connection to one broker: requests are pipelined, answers come in request order. Versions are negotiated when
-// it opens. A timeout measures lack of progress: only the oldest request's timeout runs, and it starts again whenever bytes
-// arrive. A request that times out takes the connection down, since every later answer would wait behind it.
+// One connection to one broker. Requests are pipelined and responses arrive in request order. API versions are negotiated on open. A
+// timeout measures lack of progress: only the oldest request's timeout runs, and it restarts whenever bytes arrive. A request that
+// times out closes the connection, because every later response would queue behind it.
 
 import { messageOfError } from '../base/error-text.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
@@ -21,16 +21,16 @@ import { type ClientLogin, logIn } from './login.ts'
 
 export interface ConnectionOptions {
   readonly clientId: string
-  /** How long the broker may send nothing while a response is due, unless a request says otherwise. */
+  /** How long the broker may send nothing while a response is outstanding. A request can override it. */
   readonly requestTimeoutMs: number
   readonly connectTimeoutMs: number
-  /** The largest answer that is accepted. */
+  /** The maximum size of a response. */
   readonly responseBytesMax: number
-  /** Requests sent and not answered; more of them wait. */
+  /** The maximum number of in-flight requests. Further requests are queued. */
   readonly inFlightMax: number
-  /** Absent: bytes go as they are. */
+  /** If absent, the connection is plaintext. */
   readonly tls?: ConnectTls | undefined
-  /** Absent: the client does not log in. */
+  /** If absent, the client does not authenticate with SASL. */
   readonly login?: ClientLogin | undefined
 }
 
@@ -44,7 +44,7 @@ export const CONNECTION_DEFAULTS: ConnectionOptions = {
 
 export interface RequestOptions {
   readonly timeoutMs?: number
-  /** The highest version to use, where a later one asks for what the caller does not have. */
+  /** The highest API version to use, for when later versions require data that the caller does not have. */
   readonly versionMax?: number
 }
 
@@ -56,26 +56,26 @@ interface VersionRange {
 interface Pending {
   readonly correlationId: number
   readonly chunks: readonly Uint8Array[]
-  /** False for what the broker does not answer (Produce with acks=0). */
+  /** False for a request that gets no response (Produce with acks=0). */
   readonly answered: boolean
   readonly isSasl: boolean
   readonly apiName: string
   readonly timeoutMs: number
-  /** On the monotonic clock: when it was submitted, and later when it was handed to the connection. */
+  /** The monotonic time at which the request was submitted, updated when it is written to the connection. */
   sinceMs: number
-  /** Added to the timeout once it is handed over: the time that its bytes may need to reach the broker. */
+  /** The time that the request's bytes may need to reach the broker. It is added to the timeout once the request is written. */
   uploadMs: number
   settle(answer: Uint8Array | RequestError): void
 }
 
 const CLIENT_SOFTWARE = { clientSoftwareName: 'chronik', clientSoftwareVersion: VERSION }
-/** Asked first; a broker that does not know it answers in version 0 which ones it knows. */
+/** The ApiVersions version to try first. A broker that does not support it responds in version 0 with the versions that it does. */
 const API_VERSIONS_VERSION = 3
-/** The part of a SASL session after which the next request re-authenticates first. */
+/** The fraction of a SASL session's lifetime after which the client re-authenticates before its next request. */
 const SESSION_SHARE = 0.8
 /** Socket buffers and proxies hide the progress of an upload, so a request gets the time that its bytes take at 256 kbit/s. */
 const UPLOAD_BYTES_PER_MS_MIN = 32
-/** What socket buffers may still hold of requests that get no response. */
+/** The most bytes of acks=0 requests that socket buffers are assumed to still hold. */
 const UNANSWERED_BYTES_MAX = 4 * 1024 * 1024
 
 export class BrokerConnection {
@@ -86,26 +86,26 @@ export class BrokerConnection {
   readonly #frames: FrameSplitter
   #versions: ReadonlyMap<number, VersionRange> = new Map()
   #nextCorrelationId = 1
-  /** Handed to the connection, oldest first. */
+  /** The requests written to the connection and awaiting a response, oldest first. */
   #inFlight: Pending[] = []
-  /** Not handed over yet: too much in flight, or the connection is over its high mark. */
+  /** The requests not yet written, because too many are in flight or the socket applies backpressure. */
   #waiting: Pending[] = []
   #blocked = false
-  /** Runs while the broker wants nothing, since a quota is used up (KIP-219). */
+  /** Set while the broker throttles this client for exceeding a quota (KIP-219). Nothing is sent meanwhile. */
   #throttled: Timer | undefined
-  /** On the monotonic clock: since when an answer is owed and nothing came. */
+  /** The monotonic time since which a response has been outstanding with no bytes arriving. */
   #owedSinceMs: number | undefined
-  /** On the monotonic clock: when bytes last arrived. */
+  /** The monotonic time at which bytes last arrived. */
   #receivedMs = -Infinity
-  /** The timeout that is running: that of the oldest request. */
+  /** The one running timeout, which belongs to the oldest request. */
   #deadline: { readonly of: Pending; readonly timer: Timer } | undefined
-  /** Of requests without a response (acks=0), since the last request that has one. */
+  /** The bytes of acks=0 requests written since the last request that expects a response. */
   #unansweredBytes = 0
-  /** On the monotonic clock: when a request was last handed over. */
+  /** The monotonic time at which a request was last written. */
   #sentMs = -Infinity
-  /** On the monotonic clock. */
+  /** The monotonic time after which the SASL session must be renewed. */
   #reauthenticateAtMs = Infinity
-  /** Only SASL requests are sent meanwhile. */
+  /** While true, only SASL requests are sent. */
   #isAuthenticating = false
   #closed: RequestError | undefined
   #onClosed: (() => void) | undefined
@@ -127,8 +127,8 @@ export class BrokerConnection {
   }
 
   /**
-   * Connects, learns the broker's versions and logs in. Throws RequestError, or ClientError where the login is refused; nothing else was
-   * asked of the broker then.
+   * Connects, negotiates API versions and authenticates. Throws RequestError, or ClientError if authentication is refused. No other
+   * request has been sent in that case.
    */
   static async open(env: ClientEnv, address: NetAddress, options: ConnectionOptions): Promise<BrokerConnection> {
     let connection: Connection
@@ -158,7 +158,7 @@ export class BrokerConnection {
     return this.#closed !== undefined
   }
 
-  /** For how long an answer has been owed without a word. */
+  /** How long a response has been outstanding with no bytes arriving. 0 if none is outstanding. */
   get silentMs(): number {
     return this.#owedSinceMs === undefined ? 0 : this.#env.clock.monotonicMs() - this.#owedSinceMs
   }
@@ -168,13 +168,13 @@ export class BrokerConnection {
     return this.#closed === undefined && this.#frames.bufferedBytes > 0
   }
 
-  /** Called once, when the connection has ended for whatever reason. */
+  /** Sets a listener that is called once when the connection closes, for any reason. */
   onClosed(listener: () => void): void {
     this.#onClosed = listener
     if (this.#closed !== undefined) listener()
   }
 
-  /** The version that a request would use, or undefined when the broker and we share none. */
+  /** The version that a request would use, or undefined if the broker and this client share none. */
   versionOf(
     api: { readonly key: number; readonly minVersion: number; readonly maxVersion: number },
     versionMax = Infinity,
@@ -186,8 +186,8 @@ export class BrokerConnection {
   }
 
   /**
-   * Sends and reads the answer. `body` may depend on the version. Throws RequestError; EncodeError for a body that
-   * does not fit.
+   * Sends a request and returns its response. `body` builds the request for the negotiated version. Throws RequestError, or
+   * EncodeError if the body cannot be encoded.
    */
   async request<Request, Input, Response, ResponseInput>(
     api: Api<Request, Input, Response, ResponseInput>,
@@ -202,7 +202,7 @@ export class BrokerConnection {
     return answer
   }
 
-  /** Sends what the broker does not answer; resolves when the bytes were handed over. Throws RequestError. */
+  /** Sends a request that gets no response. Resolves when its bytes are written to the connection. Throws RequestError. */
   async send<Request, Input, Response, ResponseInput>(
     api: Api<Request, Input, Response, ResponseInput>,
     body: (version: number) => Input,
@@ -212,7 +212,7 @@ export class BrokerConnection {
     await this.#submit(api, version, body(version), { answered: false, ...options })
   }
 
-  /** Ends; answers that are still to come are lost, but what was handed over is sent (with acks=0 it counts as written). */
+  /** Closes the connection. Outstanding responses are lost, but written bytes are still sent, since acks=0 counts them as delivered. */
   close(): void {
     if (this.#closed === undefined) this.#connection.close()
     this.#end('the connection was closed')
@@ -233,7 +233,7 @@ export class BrokerConnection {
   async #negotiate(): Promise<void> {
     let version = API_VERSIONS_VERSION
     let frame = await this.#exchange(apiVersions, version, CLIENT_SOFTWARE)
-    // The error code is the first thing after the correlation id, in every version.
+    // The error code directly follows the correlation id in every version.
     const refused = frame.length >= 6 && frame[4] === 0 && frame[5] === ErrorCode.UNSUPPORTED_VERSION
     if (refused) {
       version = 0
@@ -316,7 +316,7 @@ export class BrokerConnection {
     })
   }
 
-  /** What is sent before would only lie there, and time out. */
+  /** Pauses sending for the throttle time, because requests sent earlier would sit unread at the broker and time out. */
   #throttle(waitMs: number): void {
     if (this.#closed !== undefined) return
     this.#throttled?.cancel()
@@ -359,7 +359,7 @@ export class BrokerConnection {
     return this.#inFlight[0] ?? this.#waiting[0]
   }
 
-  /** Until the oldest request times out, unless there is progress before. */
+  /** The time until the oldest request times out if there is no further progress. */
   #leftMs(oldest: Pending): number {
     const sentMs = this.#inFlight.length === 0 ? this.#sentMs : -Infinity
     const progressMs = Math.max(oldest.sinceMs, this.#receivedMs, sentMs)

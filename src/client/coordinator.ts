@@ -8,7 +8,7 @@ import type { BrokerConnection } from './connection.ts'
 import { retrying, type RetryLimits } from './retrying.ts'
 
 const KEY_TYPES = { group: 0, transaction: 1 } as const
-/** Since it, several keys are asked for at once. */
+/** The first FindCoordinator version that takes several keys in one request. */
 const BATCHED_SINCE = 4
 const KEYS_AT_ONCE = 1_000
 
@@ -19,7 +19,7 @@ export class Coordinator {
   readonly #lane: RequestLane
   #address: { nodeId: number; host: string; port: number } | undefined
 
-  /** `lane`: of the caller's own, where its requests wait long. */
+  /** Pass a dedicated `lane` if the caller's requests can block for long. */
   constructor(cluster: Cluster, key: string, lane: RequestLane = 'main', kind: keyof typeof KEY_TYPES = 'group') {
     this.#cluster = cluster
     this.#key = key
@@ -27,7 +27,7 @@ export class Coordinator {
     this.#lane = lane
   }
 
-  /** Undefined before the first call that worked. */
+  /** The coordinator's node id. Undefined until it has been looked up. */
   get nodeId(): number | undefined {
     return this.#address?.nodeId
   }
@@ -39,7 +39,7 @@ export class Coordinator {
   }
 
   /**
-   * Finds the unknown coordinators of many groups of one cluster in few requests. A group that is left without one looks for it at its next
+   * Looks up the unknown coordinators of many groups of one cluster in batches. A group whose lookup fails repeats it on its next
    * call, which reports the error. Throws RequestError.
    */
   static async findAll(cluster: Cluster, groups: readonly Coordinator[]): Promise<void> {
@@ -59,12 +59,12 @@ export class Coordinator {
     }
   }
 
-  /** Asks again next time. */
+  /** Clears the cached coordinator, so that the next call looks it up again. */
   forget(): void {
     this.#address = undefined
   }
 
-  /** Calls with a connection until it works; another coordinator is looked for where this one is none, or is gone. */
+  /** Runs `attempt` against the coordinator with retries, and looks it up again if it has moved or is unreachable. */
   call<T>(limits: RetryLimits, attempt: (connection: BrokerConnection) => Promise<T>): Promise<T> {
     return retrying(this.#cluster, limits, async () => {
       try {

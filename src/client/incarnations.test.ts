@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Incarnations } from './incarnations.ts'
 
-test('what a name stood for before a topic was created or deleted is gone', () => {
+test('creating or deleting a topic retires the id that its name had before', () => {
   const incarnations = new Incarnations()
   incarnations.replacing('t', 'seen')('first')
   assert.equal(incarnations.isGone('seen'), true)
@@ -11,7 +11,7 @@ test('what a name stood for before a topic was created or deleted is gone', () =
   assert.equal(incarnations.isGone('first'), true)
 })
 
-test('a topic that this client created is gone with the next one, though it was never seen', () => {
+test('a topic that this client created is retired by the next one, even if it never appeared in metadata', () => {
   const incarnations = new Incarnations()
   incarnations.replacing('t', undefined)('first')
   incarnations.replacing('t', undefined)('second')
@@ -19,7 +19,7 @@ test('a topic that this client created is gone with the next one, though it was 
   assert.equal(incarnations.isGone('second'), false)
 })
 
-test('answers that overtake one another take nothing away that came later', () => {
+test('out-of-order responses do not retire a newer topic', () => {
   const incarnations = new Incarnations()
   incarnations.replacing('t', undefined)('first')
   const deleted = incarnations.replacing('t', 'first')
@@ -28,7 +28,7 @@ test('answers that overtake one another take nothing away that came later', () =
   assert.equal(incarnations.isGone('second'), false)
 })
 
-test('what has no id is never gone; the oldest are forgotten', () => {
+test('a topic without an id is never retired, and the oldest entries are evicted', () => {
   const incarnations = new Incarnations()
   incarnations.replacing('old broker', 'AAAAAAAAAAAAAAAAAAAAAA')()
   assert.equal(incarnations.isGone('AAAAAAAAAAAAAAAAAAAAAA'), false)

@@ -1,22 +1,22 @@
-// Topics of one name that followed one another, as far as this client made them come and go. A node that is behind still names
-// the one that is gone; what is sent to that one is lost with it.
+// Tracks the ids of topics that this client has deleted or recreated. A node with stale metadata still reports the old topic, and
+// records sent to it would be lost.
 
 import { ZERO_UUID } from '../protocol/schema.ts'
 
-/** How many are remembered; the oldest go first. */
+/** The maximum number of entries remembered. The oldest are evicted first. */
 const GONE_MAX = 1_000
 
 export class Incarnations {
-  /** The last that this client created, by name. */
+  /** The id of the topic that this client last created under each name. */
   readonly #created = new Map<string, string>()
-  /** Ids. */
+  /** The ids of the topics that were deleted or replaced. */
   readonly #gone = new Set<string>()
 
   isGone(topicId: string): boolean {
     return this.#gone.has(topicId)
   }
 
-  /** `seen`: the id under which the name was last seen. */
+  /** Returns the function to call once the topic is deleted or created. `seen` is the id that the name last had in metadata. */
   replacing(name: string, seen: string | undefined): (created?: string) => void {
     const before = this.#created.get(name)
     return (created) => {

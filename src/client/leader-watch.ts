@@ -1,12 +1,12 @@
-// Looks whether somebody else leads by now while a node owes an answer: one that is frozen or cut off says nothing, and its
-// connection may stand for as long as its requests may take.
+// Watches for a leader change while a node's response is outstanding. A frozen or partitioned node sends nothing, and its connection
+// may stay open for the whole request timeout.
 
 import { SILENT_MS, type Cluster, type NodeInfo } from './cluster.ts'
 import type { TopicPartition } from './partition-offsets.ts'
 
 /**
- * Calls `moved` for each of the partitions that turns out to have a newer leader on another node; `waiting` says which of them still
- * wait. The function that it returns ends that.
+ * Calls `moved` for each partition that gets a newer leader on another node. `waiting` returns the partitions that still await a
+ * response. The returned function stops the watch.
  */
 export function watchLeaders<Waiting extends TopicPartition>(
   cluster: Cluster,
@@ -18,7 +18,7 @@ export function watchLeaders<Waiting extends TopicPartition>(
   }: {
     readonly waiting: () => Iterable<Waiting>
     readonly moved: (one: Waiting) => void
-    /** How long the node may take in good order. */
+    /** How long a healthy node may take to respond, as with a long poll. */
     readonly answerMs?: number
   },
 ): () => void {
@@ -27,7 +27,7 @@ export function watchLeaders<Waiting extends TopicPartition>(
   let over = false
   let timer = cluster.env.timers.after(answerMs + SILENT_MS, look)
   function look(): void {
-    // On a slow network the metadata would compete with the very response that is awaited.
+    // Skip the refresh while the response is arriving, because on a slow network the metadata would compete with it.
     if (cluster.isReceivingFrom(node)) return decide()
     const topics = new Set([...waiting()].map(({ topic }) => topic))
     cluster.refresh([...topics]).then(decide, decide)

@@ -19,7 +19,7 @@ export interface PasswordLogin {
   readonly mechanism: 'PLAIN' | ScramMechanism
   readonly user: string
   readonly password: string
-  /** The user is the id of a delegation token, and the password its secret. */
+  /** If true, `user` is a delegation token's id and `password` its secret. */
   readonly isToken?: boolean
 }
 
@@ -40,8 +40,8 @@ const NONCE_BYTES = 24
 type SaslConnection = Pick<BrokerConnection, 'request' | 'versionOf'>
 
 /**
- * Returns the session's lifetime in ms, or 0 if it has no limit (KIP-368). Throws ClientError `refused` where the broker rejects the
- * credentials, RequestError where it does not respond.
+ * Authenticates, and returns the session's lifetime in ms, or 0 if unlimited (KIP-368). Throws ClientError `refused` if the broker
+ * rejects the credentials, and RequestError if it does not respond.
  */
 export async function logIn(connection: SaslConnection, login: ClientLogin, random: Random): Promise<number> {
   await handshake(connection, login.mechanism)

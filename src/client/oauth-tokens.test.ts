@@ -4,7 +4,7 @@ import type { OutgoingRequest } from '../env/outgoing-http.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import { grantedTokens } from './oauth-tokens.ts'
 
-test('connections share a token for half its life, and no failure is remembered', async () => {
+test('connections share a token for half its lifetime, and failures are not cached', async () => {
   const clock = new FakeClock()
   const requests: OutgoingRequest[] = []
   const responses = [

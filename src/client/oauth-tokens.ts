@@ -4,16 +4,16 @@ import type { Clock } from '../env/env.ts'
 import type { OutgoingHttp } from '../env/outgoing-http.ts'
 import { ClientError } from './client-error.ts'
 
-/** Throws ClientError `refused` where another attempt would not help. */
+/** Returns a current token. Throws ClientError `refused` if a retry would not help. */
 export type TokenSource = () => Promise<string>
 
 export interface ClientCredentials {
   readonly url: string
   readonly clientId: string
   readonly clientSecret: string
-  /** Empty: none is requested. */
+  /** If empty, no scope is requested. */
   readonly scope: string
-  /** The CAs of the token endpoint, in PEM; undefined: the well-known ones. */
+  /** The CAs of the token endpoint, in PEM. Undefined means the well-known public CAs. */
   readonly authorities: Uint8Array | undefined
 }
 
@@ -73,14 +73,14 @@ async function requestToken(
   if (status === 200 && typeof token === 'string') {
     return { token, lifetimeMs: (Number(seconds) || 0) * 1000 }
   }
-  // Only a code as in RFC 6749: free text may repeat the credentials.
+  // Quote only an RFC 6749 error code, because free text may echo the credentials.
   const reason = typeof error === 'string' && /^[a-z_]{1,40}$/.test(error) ? `, ${error}` : ''
   const message = `${endpoint} returned no access token (HTTP status ${status}${reason})`
   if (status >= 500 || status === 429 || status === 408) throw new Error(message)
   throw new ClientError('refused', `${message}; check its URL, the client id and the secret`)
 }
 
-/** Empty where the body is no JSON object; the caller reports the status. */
+/** Returns an empty object if the body is not a JSON object. The caller then reports the HTTP status. */
 function fieldsOf(body: Uint8Array): Record<string, unknown> {
   try {
     return { ...JSON.parse(new TextDecoder().decode(body)) }

@@ -1,4 +1,4 @@
-// Offsets of partitions from their leaders: the first, the next, the one at a time (ListOffsets).
+// Looks up partition offsets at their leaders (ListOffsets): the earliest, the latest, or by timestamp.
 
 import type { NetAddress } from '../env/network.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
@@ -17,37 +17,37 @@ export interface TopicPartition {
 export type StartFrom = 'beginning' | 'end' | { readonly offset: number } | { readonly timestampMs: number }
 
 export interface FoundOffset extends TopicPartition {
-  /** -1: no record is at or after the time. */
+  /** -1 if no record is at or after the requested timestamp. */
   readonly offset: number
-  /** Of the record found by time; otherwise -1. */
+  /** The timestamp of the record found by a timestamp lookup, and otherwise -1. */
   readonly timestampMs: number
   /** How many offsets from `lagFrom` up to `offset` are neither markers nor aborted records; -1 if not requested or not reported. */
   readonly lag: number
 }
 
-/** As timestamps of `askOffsets`: where the log ends, and where it begins. */
+/** ListOffsets' special timestamps for the end and the start of the log. */
 export const LATEST = -1
 export const EARLIEST = -2
-/** KIP-405 */
+/** ListOffsets' special timestamp for the local log start offset (KIP-405). */
 const EARLIEST_LOCAL = -4
 
-/** `local`: the first offset on the disk of the leader. */
+/** `local` is the first offset on the leader's disk. */
 type OffsetPlace = 'beginning' | 'local' | 'end' | { readonly timestampMs: number }
 
 type Wanted = TopicPartition & { readonly timestamp: number; readonly lagFrom?: number | undefined }
 
-/** `lagFrom` is a tagged field. */
+/** The first ListOffsets version that can carry `lagFrom`, which is a tagged field. */
 const LAG_SINCE = 6
 
 /**
- * The offsets in the order asked; transient failures are tried again until `timeoutMs` pass without progress. Under `read_committed`
- * the end is the last stable offset. Throws KafkaError, RequestError.
+ * Returns the offsets in the order of `partitions`. Retries transient failures until `timeoutMs` passes without progress. Under
+ * `read_committed`, the end is the last stable offset. Throws KafkaError, RequestError.
  */
 export async function findOffsets(
   cluster: Cluster,
   partitions: readonly (TopicPartition & {
     readonly at: OffsetPlace
-    /** With `end`: also ask for the lag of a reader at this offset. */
+    /** With `at: 'end'`, also requests the lag of a consumer at this offset. */
     readonly lagFrom?: number | undefined
   })[],
   timeoutMs = cluster.requestTimeoutMs,
@@ -82,7 +82,7 @@ export async function findOffsets(
   })
 }
 
-/** The lag of a reader at `position`. Where the broker does not report it, markers and aborted records count. */
+/** The lag of a consumer at `position`. If the broker does not report it, the result includes markers and aborted records. */
 export function lagBehind(end: Pick<FoundOffset, 'offset' | 'lag'>, position: number): number {
   return end.lag >= 0 ? end.lag : Math.max(0, end.offset - position)
 }
@@ -91,10 +91,7 @@ export function keyOf({ topic, partition }: TopicPartition): string {
   return `${topic} ${partition}`
 }
 
-/**
- * Groups by leader, asking for metadata where a leader is not known. Throws a transient KafkaError where there is
- * none now.
- */
+/** Groups partitions by leader, and refreshes metadata for unknown leaders. Throws a retriable KafkaError if one has no leader. */
 export async function byLeader<T extends TopicPartition>(
   cluster: Cluster,
   partitions: readonly T[],
@@ -119,7 +116,7 @@ function noLeader(cluster: Cluster, wanted: TopicPartition): KafkaError {
   return new KafkaError(code, `${wanted.topic}-${wanted.partition}`)
 }
 
-/** Asks the node once; each partition has its own error code. Throws RequestError. */
+/** Sends one ListOffsets request, without retries. Each partition has its own error code. Throws RequestError. */
 export async function askOffsets(
   cluster: Cluster,
   node: NetAddress,

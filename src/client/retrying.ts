@@ -6,21 +6,21 @@ import { isTransient, KafkaError, RequestError } from './client-error.ts'
 import type { Cluster } from './cluster.ts'
 
 export interface RetryLimits {
-  /** For how long attempts may fail without progress. */
+  /** How long attempts may keep failing without progress. */
   readonly timeoutMs: number
-  /** False for what must not be done twice: it is not tried again once it may have been done. */
+  /** False for a non-idempotent request, which is not retried once it may have taken effect. */
   readonly repeatable?: boolean
-  /** An error that is no passing one here, though it may be elsewhere. */
+  /** An error that is normally retriable but must not be retried here. */
   readonly final?: ErrorName
-  /** The pause after the first failure; each further one is twice as long. Default: 50 ms. */
+  /** The backoff after the first failure, which doubles with each further one. Default: 50 ms. */
   readonly firstBackoffMs?: number
-  /** Ends the retries with the last failure. */
+  /** Stops the retries, and the last failure is thrown. */
   readonly signal?: AbortSignal
 }
 
 /**
- * Calls `attempt` until it succeeds, fails for good, or the time is over; then throws the last failure. An attempt that completes a part of
- * the work for good calls `progressed`, which starts the time again.
+ * Calls `attempt` until it succeeds, fails with a non-retriable error, or times out, and then throws the last failure. An attempt
+ * that has completed part of the work calls `progressed`, which restarts the timeout.
  */
 export function retrying<T>(
   cluster: Cluster,
@@ -33,14 +33,14 @@ export function retrying<T>(
     const done = error instanceof RequestError && error.mayBeDone && limits.repeatable === false
     const final = error instanceof KafkaError && error.error === limits.final
     if (done || final || !isTransient(error)) return false
-    // However long the first attempt worked, a transient failure at its end is retried.
+    // However long the first attempt ran, retry a transient failure at its end.
     if (loop.attempt === 1 && !isSilence(error)) loop.deadline.restart()
     return true
   }
   return retry(env, { ...limits, delay, isRetriable }, ({ deadline }) => attempt(() => deadline.restart()))
 }
 
-/** Whether the attempt may have spent its time waiting in vain. */
+/** Whether the attempt may have spent its time just waiting for a response. */
 function isSilence(error: unknown): boolean {
   if (error instanceof KafkaError) return error.error === 'REQUEST_TIMED_OUT'
   return error instanceof RequestError && error.fault !== 'lost'

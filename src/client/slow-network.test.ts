@@ -16,7 +16,7 @@ import { FakeBroker } from './testing/fake-broker.ts'
 const ADDRESS = { host: 'broker', port: 9092 }
 const TIMEOUT_MS = 1_200
 const WITHIN = { withinMs: 600_000 }
-/** The metadata of so many partitions is about 1 MB. */
+/** With this many partitions, a metadata response is about 1 MB. */
 const PARTITIONS = 40_000
 
 async function slowWorld(partitions: number, delayMs = () => 0) {
@@ -32,7 +32,7 @@ async function slowWorld(partitions: number, delayMs = () => 0) {
   return { simulation, broker, cluster, connection }
 }
 
-test('a response that keeps arriving is waited for and asked for once, and a request behind it waits too', async () => {
+test('a slowly arriving response is awaited and not requested again, and the request behind it waits too', async () => {
   const { simulation, broker, cluster, connection } = await slowWorld(PARTITIONS)
   const large = cluster.refresh('all')
   await simulation.run({ untilMs: simulation.nowMs + 100 })
@@ -51,7 +51,7 @@ test('a response that stops halfway times out', async () => {
   assert.ok(simulation.nowMs > 2_000 && simulation.nowMs < 2_100 + TIMEOUT_MS)
 })
 
-test('a large request has the time that its upload takes', async () => {
+test('a large request gets extra time for its upload', async () => {
   const { simulation, connection } = await slowWorld(1)
   const record = { key: null, value: new Uint8Array(1_000_000), timestampMs: 1 }
   const records = [buildBatch([record], { codec: 'none' })]
@@ -69,7 +69,7 @@ test('pipelined requests do not time out while earlier ones are answered', async
   assert.equal((await simulation.settle(Promise.all(asked), WITHIN)).length, 150)
 })
 
-test('retries go on after a long first attempt and while there is progress, and end without it', async () => {
+test('retries continue after a long first attempt and while there is progress, and stop without progress', async () => {
   const { simulation, cluster } = await slowWorld(1)
   let attempts = 0
   const failing = retrying(cluster, { timeoutMs: TIMEOUT_MS }, async (progressed) => {

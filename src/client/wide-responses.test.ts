@@ -1,4 +1,4 @@
-// Another broker may put any int64 into a response. It must affect only the item that has it.
+// Another broker may put any int64 into a response. Tests that such a value affects only the item that contains it.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -5,7 +5,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { applyRecord } from './metadata/metadata-state.ts'
 import { LoglessController } from './testing/logless-controller.ts'
 
-test('no ACL is written before every node can read it, nor beyond the limits', async () => {
+test('no ACL is written below its feature level or beyond the limits', async () => {
   const commands = new LoglessController({ 'chronik.acls.max': '2' })
   const rule = {
     resourceType: 2,

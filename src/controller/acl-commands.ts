@@ -1,4 +1,4 @@
-// The commands that change access rules. Each may be about thousands of them, which are changed piece by piece.
+// Controller commands that create and delete ACLs. One command may cover thousands of ACLs, so they are processed in chunks.
 
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import { json } from '../protocol/json.ts'
@@ -50,7 +50,7 @@ const aclFilter: json.Type<AclBindingFilter> = json.object({
 const deleteAclsResult = json.object({ ...RESULT_FIELDS, rules: json.array(aclBinding) })
 type DeleteAclsResult = json.Infer<typeof deleteAclsResult>
 
-/** Adds or removes ACLs. One that is present, or absent, already is no error. */
+/** Adds or removes ACLs. Adding an existing ACL or removing a missing one is not an error. */
 const setAcls = (isThere: boolean) =>
   defineBatchCommand({
     since: Level.ACCESS_RULES,

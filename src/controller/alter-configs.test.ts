@@ -1,4 +1,4 @@
-// AlterConfigs and IncrementalAlterConfigs: what changes, what is refused, and what counts where nothing is set.
+// Tests AlterConfigs and IncrementalAlterConfigs: changes, rejections and defaults.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -21,7 +21,7 @@ async function createTopic({ controller }: Rig, configs: Record<string, string>)
   assert.equal(created?.errorCode, 0)
 }
 
-test('configs: the whole set is replaced, or changed one by one', async () => {
+test('configs are replaced as a whole or changed incrementally', async () => {
   const rig = await openController()
   await createTopic(rig, { 'retention.ms': '5', 'segment.ms': '6' })
   const current = () => Object.fromEntries(rig.controller.image.topics.get('a')?.configs ?? [])
@@ -58,7 +58,7 @@ test('configs: the whole set is replaced, or changed one by one', async () => {
   )
 })
 
-test('to delete a config that is not known or not set is no error, and the others of the request change', async () => {
+test('deleting an unknown or unset config is not an error, and the rest of the request is applied', async () => {
   const rig = await openController()
   await createTopic(rig, {})
   const unset = (name: string) => ({ name, configOperation: ConfigOperation.delete, value: null })
@@ -83,7 +83,7 @@ test('to delete a config that is not known or not set is no error, and the other
   assert.equal(rig.controller.brokerConfigs()['log.cleaner.backoff.ms'], 7)
 })
 
-test('broker configs that may change at run time give topics their defaults', async () => {
+test('dynamic broker configs provide the defaults of topics', async () => {
   const rig = await openController({ staticConfigs: { 'log.retention.ms': '1000' } })
   await createTopic(rig, {})
   const retention = () => {
@@ -100,7 +100,7 @@ test('broker configs that may change at run time give topics their defaults', as
   assert.equal((await set('log.retention.ms', 'x'))[0]?.errorCode, 40)
 })
 
-test('what older builds of the cluster could not read is written as they know it', async () => {
+test('a value that older builds cannot read is written in a form that they can', async () => {
   for (const [max, written] of [
     [2, '-1'],
     [3, '-5'],

@@ -1,5 +1,5 @@
-// Decides AlterConfigs and IncrementalAlterConfigs, for topics, groups and brokers (whose configs that may change while they
-// run are part of the metadata). Rules after Kafka's ConfigurationControlManager.
+// Decides AlterConfigs and IncrementalAlterConfigs for topics, groups and brokers. Dynamic broker configs are part of the metadata.
+// The rules follow Kafka's ConfigurationControlManager.
 
 import { allBrokerConfigs, type BrokerConfigs } from '../base/config/broker-configs.ts'
 import { describeTopicConfigs } from '../base/config/resolve.ts'
@@ -79,15 +79,15 @@ export const configCommands = {
   }),
 }
 
-/** Something that has configs. */
+/** A topic, group or broker whose configs are being altered. */
 interface Resource {
   readonly current: ReadonlyMap<string, string>
-  /** Value in force where the resource sets none: what APPEND and SUBTRACT start from. */
+  /** The effective value if the resource has no override. APPEND and SUBTRACT start from it. */
   readonly defaultOf: (name: string) => string | undefined
   readonly isList: (name: string) => boolean
-  /** Why this config must stay as it is, if so. */
+  /** Returns the reason if this config cannot be changed. */
   readonly lockedBecause: (name: string) => string | undefined
-  /** `after`: all that would be set. */
+  /** `after` is the complete set of overrides after the change. */
   readonly validate: (texts: readonly [string, string][], after: Wanted) => string | undefined
   readonly record: (name: string, value: string | null) => MetadataRecord
 }
@@ -126,7 +126,7 @@ function decideIncrementalAlterConfigs(
   })
 }
 
-/** The value after one operation (null: none), or why it can't be done. */
+/** Returns the value after one operation (null if deleted), or an error. */
 function changed(
   { current, defaultOf, isList }: Resource,
   { name, configOperation, value }: IncrementalAlterConfigsResource['configs'][number],
@@ -200,8 +200,8 @@ function resourceKey({ resourceType, resourceName }: NamedResource): string {
 }
 
 /**
- * Only what changes is validated: what was honoured when it was set stays, and to delete what is not set is no error, even under a
- * name that is not known. Tools that mirror a cluster delete all that has its default there.
+ * Validates only the configs that change, so an existing value stays valid. Deleting an unset config is not an error, even if the
+ * name is unknown, because mirroring tools delete every config that has its default value on the source.
  */
 function checkWanted(target: Resource, wanted: Wanted): CommandResult | undefined {
   const texts: [string, string][] = []

@@ -31,7 +31,7 @@ function controllerAt(level: number) {
         partitions: [],
         report: { selection, problems: [{ kind: 'acl', severity: 'error', message, names: [], count: 0 }] },
       }
-      // A report needs nothing of the context but the time.
+      // A report uses only the time from the context.
       const context = { nowMs } as Parameters<typeof decideAlterLinks>[2]
       const { changes, response } = decideAlterLinks(state, [change], context)
       state = changes.reduce(applyRecord, state)
@@ -40,14 +40,14 @@ function controllerAt(level: number) {
   }
 }
 
-test('a report is refused below its feature level, and beyond its size', () => {
+test('a report is rejected below its feature level or above its size limit', () => {
   assert.equal(controllerAt(Level.LINK).report('east', 'a', 0), ErrorCode.INVALID_REQUEST)
   const controller = controllerAt(Level.LINK_REPORTS)
   assert.equal(controller.report('east', 'a', 0, 'm'.repeat(REPORT_LENGTH_MAX)), ErrorCode.INVALID_REQUEST)
   assert.deepEqual(controller.selections(), [])
 })
 
-test("a report removes its source's expired ones, and the oldest beyond the limit", () => {
+test("a report removes its source's expired reports, and the oldest one above the limit", () => {
   const controller = controllerAt(Level.LINK_REPORTS)
   controller.report('east', 'expired', 0)
   controller.report('west', 'other source', 0)

@@ -1,4 +1,4 @@
-// Decides AlterLinks. A topic is linked only from its creation on, and its phase only advances: linked, promoting, promoted.
+// Decides AlterLinks. A topic can be linked only at creation, and its phase only advances: linked, promoting, promoted.
 
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import {
@@ -126,7 +126,7 @@ function decideOne(state: MetadataState, change: LinkChange, context: BatchConte
   if (action === LinkAction.claim) {
     return stored(topicId, { ...link, generation, sequence: 0, reportedAtMs, leaseMs })
   }
-  // A request that timed out may arrive after its successor.
+  // A request that timed out may arrive after the next request.
   if (sequence < link.sequence) return refused('REQUEST_TIMED_OUT', 'A later request was applied.')
   if (action === LinkAction.update) {
     const { changes, response } = update(state, topic, change, context)
@@ -200,7 +200,7 @@ function update(
   change: LinkChange,
   context: BatchContext,
 ): Decided {
-  // The ordinary rules apply, except the one that a linked topic can't be changed.
+  // Apply the normal rules, except the rule that a linked topic cannot be changed.
   const unlinked = { ...state, links: state.links.without(id) }
   const count = change.partitionCount
   const growth = count > topic.partitions.length ? [{ name, count, assignments: null }] : []
@@ -219,7 +219,7 @@ function update(
   }
 }
 
-/** A repeated promotion may find a log that is sealed already, whose end includes abort markers. */
+/** Records each partition's copied end only once, because a repeated promotion may find a sealed log whose end includes abort markers. */
 function endCopy(topic: TopicImage, link: TopicLink, ends: readonly PartitionLink[]): Decided {
   if (link.phase === LinkPhase.linked) {
     return refused('INVALID_REQUEST', `Topic '${topic.name}' is not being promoted.`)

@@ -1,4 +1,4 @@
-// Quotas of clients are set and removed (KIP-546), as Kafka's ClientQuotaControlManager decides it.
+// Decides AlterClientQuotas (KIP-546), following Kafka's ClientQuotaControlManager.
 
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import { json } from '../protocol/json.ts'

@@ -1,5 +1,5 @@
-// Users get credentials and lose them (KIP-554), as Kafka's ScramControlManager decides it, but that one request may give a user both
-// mechanisms.
+// Decides AlterUserScramCredentials (KIP-554). Follows Kafka's ScramControlManager, except that one request may set both mechanisms
+// for a user.
 
 import { Level } from '../base/format-level.ts'
 import { json } from '../protocol/json.ts'
@@ -21,7 +21,7 @@ import { inRecord } from './records/user.ts'
 
 const SEED_BYTES = 32
 
-/** Of a name and of a salt, so that users stay small. */
+/** The maximum length of a user name or salt, which keeps user records small. */
 const LENGTH_MAX = 1000
 
 /** A credential with its bytes in base64. */
@@ -35,7 +35,7 @@ type CredentialText = json.Infer<typeof credentialJson>
 
 const userChange = json.object({
   user: json.string,
-  /** As the protocol numbers it; others are answered with UNSUPPORTED_SASL_MECHANISM. */
+  /** The protocol's mechanism number. Unknown numbers get UNSUPPORTED_SASL_MECHANISM. */
   mechanism: json.integer,
   /** Null deletes the credential. */
   credential: json.nullable(credentialJson),
@@ -90,21 +90,21 @@ function decideAlterUsers(
   return { changes: isFirst ? [{ type: 'decoySeed', seed: randomBytes(SEED_BYTES) }, ...records] : records, response }
 }
 
-/** Whoever is removed must not go on by them. */
+/** Returns the user's delegation tokens. They are deleted with the user, who could otherwise still authenticate. */
 const tokensOf = (state: MetadataState, user: string): DelegationToken[] =>
   [...state.delegationTokens.values()].filter(({ owner }) => isSamePrincipal(owner, { type: 'User', name: user }))
 
 const TOO_EARLY =
   'The feature level of the cluster is too low for users. Install this version on all nodes and run "chronik cluster upgrade".'
 
-/** A credential as commands carry it. */
+/** Encodes a credential for use in a command. */
 export function credentialText(credential: ScramCredential): CredentialText {
   const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
   const { iterations, salt, storedKey, serverKey } = credential
   return { iterations, salt: base64(salt), storedKey: base64(storedKey), serverKey: base64(serverKey) }
 }
 
-/** The user's credentials after all changes, or why none is made. */
+/** Returns the user's credentials after all changes, or the error that rejects them all. */
 function altered(before: UserImage | undefined, changes: readonly UserChange[]): UserImage | CommandResult {
   const after = new Map(before)
   const changed = new Set<ScramMechanism>()

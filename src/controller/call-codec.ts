@@ -1,4 +1,4 @@
-// How a command travels to the active controller, and its result back: versioned JSON. Commands are rare and small.
+// The versioned JSON encoding of commands that are forwarded to the active controller, and of their results. Commands are rare and small.
 
 import { json } from '../protocol/json.ts'
 import { type ArgsOf, type CommandName, COMMANDS } from './command-table.ts'
@@ -9,9 +9,9 @@ export interface CommandCall {
 }
 
 export interface CommandAnswer {
-  /** Unchecked, because only the caller knows which command it belongs to. */
+  /** Not validated here, because only the caller knows which command the result belongs to. */
   readonly result: unknown
-  /** The metadata log was applied up to here when it was answered: the change is below. */
+  /** The controller's applied metadata offset when it responded. The change is below this offset. */
   readonly offset: number
 }
 
@@ -23,7 +23,7 @@ export function encodeCall({ name, args }: CommandCall): Uint8Array {
 
 const isCommandName = (name: unknown): name is CommandName => typeof name === 'string' && Object.hasOwn(COMMANDS, name)
 
-/** Throws unless it is a command of the table, with arguments of its types. */
+/** Throws unless the body is a known command with valid arguments. */
 export function decodeCall(body: Uint8Array): CommandCall {
   const { name, args } = decode(body)
   if (!isCommandName(name)) throw new Error(`no command ${String(name)}`)

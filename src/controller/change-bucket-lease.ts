@@ -13,7 +13,7 @@ const IDS_MAX = 8
 const TOO_EARLY = `The bucket lease needs ${LEVEL_FEATURE} ${Level.BUCKET_LEASE}: run "chronik cluster upgrade".`
 
 export const bucketLeaseCommands = {
-  /** INVALID_UPDATE_VERSION: another lease is active than the one that it replaces. */
+  /** Returns INVALID_UPDATE_VERSION if the active lease is not the one named in `replaces`. */
   changeBucketLease: defineCommand({
     since: Level.BUCKET_LEASE,
     args: json.tuple(json.object({ replaces: json.nullable(json.string), generation: json.integer, id: json.string })),

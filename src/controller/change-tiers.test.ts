@@ -1,4 +1,4 @@
-// What the metadata says is in the bucket: who may change it, and what comes too late.
+// Tests changes to the tiered storage metadata: who may make them, and how stale ones are rejected.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -40,7 +40,7 @@ async function open() {
   return { ...rig, ask, create }
 }
 
-test('a change takes the place of the manifest that it names, and of no other', async () => {
+test('a change replaces only the manifest that it names', async () => {
   const { ask, create, controller } = await open()
   const log = await create('a')
   assert.deepEqual(await ask(change(log, 'x', 'a')), ['INVALID_UPDATE_VERSION'])
@@ -52,7 +52,7 @@ test('a change takes the place of the manifest that it names, and of no other', 
   assert.deepEqual(await ask(change(log, 'b', 'c', 3)), ['NONE'], 'asked for again')
 })
 
-test('what began before a tier was removed does not bring it back', async () => {
+test('a change that began before a tier was removed does not bring the tier back', async () => {
   const { ask, create, controller } = await open()
   const log = await create('a')
   const first = { ...change(log, null, 'a'), former: null }
@@ -65,7 +65,7 @@ test('what began before a tier was removed does not bring it back', async () => 
   assert.equal(controller.image.formerManifests.size, 0)
 })
 
-test('of a deleted topic the state stays until its objects are gone', async () => {
+test("a deleted topic's tier state stays until its objects are deleted", async () => {
   const { ask, create, controller, log: metadata } = await open()
   const log = await create('a')
   const other = asLogId(log.replace(/0$/, '1'))
@@ -83,7 +83,7 @@ test('of a deleted topic the state stays until its objects are gone', async () =
   assert.deepEqual([tiers.size, formerManifests.size], [0, 0])
 })
 
-test('nothing is added where there is no such partition, or its topic is not tiered', async () => {
+test('nothing is added for an unknown partition or a topic that is not tiered', async () => {
   const { ask, create, controller } = await open()
   const log = await create('a')
   const unknown = [asLogId(log.replace(/0$/, '2')), asLogId(`${'x'.repeat(22)}-0`)]
@@ -97,7 +97,7 @@ test('nothing is added where there is no such partition, or its topic is not tie
   assert.deepEqual(await ask(change(log, 'a', 'c'), empty, change(log, 'd', null)), Array(3).fill('NONE'))
 })
 
-test('where a topic is tiered no longer, the first leader says for all where readers begin', async () => {
+test('when tiering is turned off, the first leader to report fixes the start offset for all replicas', async () => {
   const { ask, create, controller } = await open()
   const log = await create('a')
   const endedAt = (at: number, epoch: number) => ({
@@ -121,7 +121,7 @@ test('where a topic is tiered no longer, the first leader says for all where rea
   assert.equal(said(), undefined)
 })
 
-test('before its level nothing is written, and the answer says what to do', async () => {
+test('nothing is written below the feature level, and the error says what to do', async () => {
   const { controller } = await openController({ levels: { min: 1, max: 5 } })
   const [result] = await controller.changeTiers([change(asLogId('x-0'), null, 'a')])
   assert.equal(errorName(result!.errorCode), 'UNSUPPORTED_VERSION')

@@ -1,5 +1,5 @@
-// Decides what is in the bucket, one log at a time. A change names the manifest that it replaces. Since no two manifests have one name, a
-// change that comes late, or twice, finds another one in force: it is refused, or is found done.
+// Decides changes to a log's tiered storage state. Each change names the manifest that it replaces. Manifest names are unique, so a
+// late or duplicate change finds a different manifest active, and is either rejected or recognized as already applied.
 
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import type { TierChange, TierState } from '../base/tier-state.ts'
@@ -13,9 +13,9 @@ import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 import { inTierRecord, partitionOfLog } from './records/tier.ts'
 import { isTiered } from './tiering-rules.ts'
 
-/** A change that may come late, or twice. */
+/** A tier change with the context needed to detect late or duplicate delivery. */
 export interface SeenTierChange extends TierChange {
-  /** What `MetadataImage.formerManifests` had when it was first asked for; absent: it is not compared. */
+  /** The log's entry in `MetadataImage.formerManifests` when the change was first submitted. If absent, it is not compared. */
   readonly former?: string | null | undefined
 }
 
@@ -37,7 +37,7 @@ const seenTierChange: json.Type<SeenTierChange> = json.object({
 })
 
 export const tierCommands = {
-  /** A change that is done already is no error. An error that is not `isUndecided` is final, and the caller must read the state again. */
+  /** A change that is already applied succeeds. Any error that is not `isUndecided` is final, and the caller must reread the state. */
   changeTiers: defineBatchCommand({
     since: Level.TIERS,
     args: json.tuple(json.array(seenTierChange)),
@@ -89,7 +89,7 @@ function decideOne(state: MetadataState, change: SeenTierChange): MetadataRecord
   const { topicId, partition } = partitionOfLog(log)
   const topic = state.topicsById.get(topicId)
   if (to === null) {
-    // Nobody begins anew with what is of a deleted topic.
+    // A deleted topic cannot be tiered again, so its last manifest need not be remembered.
     const last = topic === undefined ? null : before
     return { type: 'tier', ...inTierRecord(log, last, null) }
   }
@@ -109,8 +109,8 @@ function decideOne(state: MetadataState, change: SeenTierChange): MetadataRecord
 const TOO_EARLY = `Tiered storage needs ${LEVEL_FEATURE} ${Level.TIERS}: run "chronik cluster upgrade".`
 
 /**
- * Where old records go into the bucket no longer, what is there may still be trimmed. Without segments, the end is where the log start has
- * gone since.
+ * Whether the change adds tiered data. After tiering is turned off, existing data may still be trimmed. Without segments, `end` only
+ * follows the log start offset.
  */
 const isMore = ({ end, segments }: Pick<TierState, 'end' | 'segments'>, now: TierState | undefined): boolean =>
   now === undefined || (segments > 0 && end.offset > now.end.offset)

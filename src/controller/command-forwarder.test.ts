@@ -1,4 +1,4 @@
-// Commands that are carried to the node that leads the metadata log, and what is said when its answer does not come.
+// Tests forwarding commands to the active controller, and the result when its response is lost.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -22,7 +22,7 @@ async function clusterRig(call: (rig: Awaited<ReturnType<typeof openController>>
   return { ...rig, serve: await served.promise }
 }
 
-test('a command whose answer is lost is not done again by a node that leads by then', async () => {
+test('a command whose response is lost is not repeated on the next controller', async () => {
   const { controller, log, time } = await clusterRig((rig) => {
     rig.log.lead()
     return Promise.reject(new Error('node 2 disconnected'))
@@ -37,7 +37,7 @@ test('a command whose answer is lost is not done again by a node that leads by t
   assert.equal(controller.image.topics.has('t'), false)
 })
 
-test('an answer that can not be read leaves the outcome unknown', async () => {
+test('an unreadable response leaves the outcome unknown', async () => {
   const { controller, log } = await clusterRig(() => Promise.resolve(Uint8Array.of(1)))
   log.loseLeadership({ leader: asNodeId(2) })
   const [created] = await controller.createTopics([topic('t')])

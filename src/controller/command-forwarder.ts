@@ -14,12 +14,12 @@ import { type CommandResult, failed } from './commands.ts'
 import type { BuildOf } from './levels.ts'
 import type { MetadataView } from './metadata/metadata-view.ts'
 
-/** To the other nodes. */
+/** The transport for controller calls between nodes. */
 export interface ControllerLink {
-  /** Reachable, as this node sees it. */
+  /** Whether this node can reach `node`. */
   isUp(node: NodeId): boolean
   readonly buildOf: BuildOf
-  /** Fails when it is not known whether the other node did it. */
+  /** Rejects if it is unknown whether the other node ran the command. */
   call(to: NodeId, body: Uint8Array): Promise<Uint8Array>
   onCall(handler: (from: NodeId, body: Uint8Array) => Promise<Uint8Array>): void
 }
@@ -32,12 +32,12 @@ interface ForwarderOptions {
   readonly link: ControllerLink
 }
 
-/** How long a command may look for a leader. */
+/** How long a command waits for an active controller. */
 const LEADER_WAIT_MS_MAX = 5_000
 const LEADER_RETRY_MS = 20
-/** How long an answer waits for this node's replica. */
+/** How long a result waits for this node to apply the change. */
 const APPLIED_WAIT_MS_MAX = 5_000
-/** How long `waitsForAllNodes` waits for nodes that don't answer: longer than they follow a controller that they don't hear. */
+/** How long `waitsForAllNodes` waits for unresponsive nodes. Longer than a node keeps following a controller that it does not hear from. */
 const HEARD_WAIT_MS_MAX = 3_000
 const HEARD_RETRY_MS = 5
 
@@ -63,7 +63,7 @@ export class CommandForwarder {
     return result
   }
 
-  /** Not done: nobody there decided anything, so that it may be tried again. */
+  /** `done` is false if no controller decided the command, so that it is safe to retry. */
   async #attempt<Name extends CommandName>(
     name: Name,
     args: ArgsOf<Name>,
@@ -87,12 +87,12 @@ export class CommandForwarder {
     } catch (error) {
       why = messageOfError(error)
     }
-    // The command may have been done, or may be yet, so it must not be repeated in the client's name.
+    // The command may have taken effect, or may still do so, so it must not be retried on the client's behalf.
     const unconfirmed = failed('REQUEST_TIMED_OUT', `The change was not confirmed and may still take effect: ${why}.`)
     return { done: true, result: command.refuse(unconfirmed, args) }
   }
 
-  /** The leader's build may not have the command; undefined: it has. */
+  /** Returns an error unless the controller's build is known to support the command. */
   #unknownThere(leader: NodeId, name: CommandName): CommandResult | undefined {
     const level = COMMANDS[name].since
     if (level === Level.FIRST) return undefined
@@ -118,8 +118,8 @@ export class CommandForwarder {
   }
 
   /**
-   * Waits until the other nodes have applied what this one has. A node that is not up has no controller, and waits for one before it
-   * accepts offsets; one that falls silent is waited for until that holds for it too.
+   * Waits until the other nodes have caught up with this node's metadata. A node that is not up has no controller, and waits for one
+   * before it accepts offset commits. For a node that stops responding, the timeout is long enough for the same to become true.
    */
   async #heardByAll(): Promise<void> {
     const { offset, brokers } = this.#controller.image
@@ -131,7 +131,7 @@ export class CommandForwarder {
     await raceTimeout(this.#env.timers, Promise.all(heard), HEARD_WAIT_MS_MAX)
   }
 
-  /** -1: it does not say. */
+  /** Returns the node's applied metadata offset, or -1 if the call fails. */
   async #appliedBy(nodeId: NodeId): Promise<number> {
     try {
       const body = await this.#link.call(nodeId, encodeCall({ name: 'catchUp', args: [] }))
@@ -141,7 +141,7 @@ export class CommandForwarder {
     }
   }
 
-  /** False: not within the time. */
+  /** Waits until this node has applied the metadata up to `offset`. Resolves with false on timeout. */
   #applied(offset: number): Promise<boolean> {
     if (this.#controller.image.offset >= offset) return Promise.resolve(true)
     return new Promise((resolve) => {

@@ -1,5 +1,5 @@
-// The one table of controller commands. Their methods, codec, forwarding and fixture check are derived from it. The keys are sent to
-// other nodes, so they never change.
+// The table of all controller commands. Their methods, codec, forwarding and fixture check are derived from it. The keys are sent to
+// other nodes, so they must never change.
 
 import type { json } from '../protocol/json.ts'
 import { aclCommands } from './acl-commands.ts'

@@ -1,5 +1,5 @@
-// What a controller command is. One definition holds its feature level, the types of its arguments and result, and its decision;
-// `command-table.ts` lists the definitions. Every result carries a Kafka error code and a message for people.
+// The definition of a controller command: its feature level, its argument and result types, and its decision function.
+// `command-table.ts` lists the definitions. Every result carries a Kafka error code and a human-readable message.
 
 import type { NodeId } from '../base/brand.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
@@ -29,7 +29,7 @@ export const RESULT_FIELDS = {
 }
 export const commandResult: json.Type<CommandResult> = json.object(RESULT_FIELDS)
 
-/** The optional last argument of a command that can be decided without being carried out. */
+/** The optional last argument of a command that supports a dry run. */
 export const validateOnlyOption = json.optional(json.object({ validateOnly: json.optional(json.boolean) }))
 
 export const DONE: CommandResult = { errorCode: ErrorCode.NONE, errorMessage: null }
@@ -38,13 +38,13 @@ export function failed(error: keyof typeof ErrorCode, errorMessage: string): Com
   return { errorCode: ErrorCode[error], errorMessage }
 }
 
-/** The command was not decided, or it is not known whether it was: it may have been done, or may be yet. */
+/** Whether the command was not decided or its outcome is unknown. It may have taken effect, or may still do so. */
 export const isUndecided = ({ errorCode }: CommandResult): boolean =>
   errorCode === ErrorCode.NOT_CONTROLLER ||
   errorCode === ErrorCode.KAFKA_STORAGE_ERROR ||
   errorCode === ErrorCode.REQUEST_TIMED_OUT
 
-/** The reason in Kafka's terms. An unknown outcome must never look like "not done" (law R9). */
+/** Converts a failed outcome to a Kafka error. An unknown outcome must never look like a definite failure (law R9). */
 export function notDone(outcome: Exclude<CommandOutcome<unknown>, { kind: 'done' }>): CommandResult {
   if (outcome.kind === 'unknown') {
     return failed('REQUEST_TIMED_OUT', 'The change was not confirmed; it may still take effect.')
@@ -62,7 +62,7 @@ export interface CommandContext {
   readonly buildOf: BuildOf
   /** The controller's own configs, as applied. */
   readonly broker: BrokerConfigs
-  /** Their sources, including the changes that are not committed yet. */
+  /** The sources of the broker configs, including uncommitted changes. */
   readonly brokerLayers: ConfigLayers
   readonly tiering: TieringRules
   readonly bounds: Pick<BoundLog, 'refused'>
@@ -70,7 +70,7 @@ export interface CommandContext {
   readonly newId: () => string
   readonly randomBytes: (count: number) => Uint8Array
   readonly nowMs: number
-  /** How often a loss of the metadata was accepted. */
+  /** The number of times that a loss of metadata has been accepted. */
   readonly era: number
 }
 
@@ -89,11 +89,11 @@ export interface Command<Args, Result> {
   /** A `json.tuple`. It must accept what every released version sends, so a field that is added later is optional. */
   readonly args: json.Type<Args>
   readonly result: json.Type<Result>
-  /** The result of a command that was not carried out, or whose outcome is unknown. */
+  /** Builds the result for a command that was not executed, or whose outcome is unknown. */
   readonly refuse: (error: CommandResult, args: NoInfer<Args>) => NoInfer<Result>
   /** Runs on the node that is, or was a moment ago, the active controller. Never rejects. */
   readonly run: (host: CommandHost, args: NoInfer<Args>) => Promise<NoInfer<Result>>
-  /** The result waits until every reachable node has applied the change, and not only the caller. */
+  /** If set, the result waits until every reachable node has applied the change, not just the calling node. */
   readonly waitsForAllNodes?: true
 }
 
@@ -117,7 +117,7 @@ export function defineCommand<Args, Result>({
 /** A command that does not fit `defineCommand`, because it only reads or takes several decisions. */
 export const defineCustomCommand = <Args, Result>(command: Command<Args, Result>): Command<Args, Result> => command
 
-/** Decides at once; resolves when the decision is committed and applied. */
+/** Calls `decide` immediately, and resolves when its records are committed and applied. */
 export function submit<Result>(
   { machine }: CommandHost,
   decide: (state: MetadataState) => Decided<Result>,

@@ -1,4 +1,4 @@
-// Two configs that bound each other, set one after the other.
+// Tests the minimum and maximum compaction lag, which bound each other, when they are set in separate requests.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -6,7 +6,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { ConfigOperation, ResourceType } from './commands.ts'
 import { openController } from './testing/controller-double.ts'
 
-test('a least compaction lag above the greatest one that was set before is refused', async () => {
+test('a minimum compaction lag above the existing maximum is rejected', async () => {
   const { controller } = await openController()
   const configs = [{ name: 'max.compaction.lag.ms', value: '5000' }]
   const counts = { numPartitions: 1, replicationFactor: 1, assignments: [] }

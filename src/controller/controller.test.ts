@@ -1,4 +1,4 @@
-// The controller's commands, their errors, what is refused, and what a restart finds.
+// Tests the controller's commands, their errors, and their persistence across restarts.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -36,7 +36,7 @@ async function createOne(rig: Rig, more: Partial<CreateTopic> & { name?: string 
   return `${errorName(result.errorCode)}: ${result.errorMessage}`
 }
 
-test('a new cluster gets an id that stays', async () => {
+test('a new cluster gets a permanent id', async () => {
   const first = await openController()
   assert.match(first.controller.image.clusterId, /^[A-Za-z0-9_][A-Za-z0-9_-]{21}$/)
   assert.equal(first.controller.controllerId, 1)
@@ -83,7 +83,7 @@ test('topics are created with ids, partitions and configs, and survive a restart
   assert.equal(directoryOf(created, 1), 'b.c-1')
 })
 
-test('names that Kafka refuses are refused, and so are those that collide', async () => {
+test('topic names that Kafka rejects, and names that collide, are rejected', async () => {
   const rig = await openController()
   for (const name of ['', '.', '..', 'a b', 'ä', 'a/b', 'x'.repeat(250)]) {
     assert.match(await createOne(rig, { name }), /^INVALID_TOPIC_EXCEPTION: Topic name is invalid/)
@@ -105,7 +105,7 @@ test('names that Kafka refuses are refused, and so are those that collide', asyn
   assert.deepEqual(await create(rig, topic('a_b')), ['a_b NONE'])
 })
 
-test('what one node cannot give is refused with the reason', async () => {
+test('a request that one node cannot satisfy is rejected with the reason', async () => {
   const rig = await openController()
   assert.match(await createOne(rig, { replicationFactor: 3 }), /^INVALID_REPLICATION_FACTOR: .*3 time.*one node/)
   assert.match(await createOne(rig, { replicationFactor: 0 }), /^INVALID_REPLICATION_FACTOR/)
@@ -125,7 +125,7 @@ test('what one node cannot give is refused with the reason', async () => {
   assert.equal(rig.controller.image.topics.size, 0)
 })
 
-test('bounds on topics and partitions are kept, within one request too', async () => {
+test('the limits on topics and partitions are enforced, also within one request', async () => {
   const rig = await openController({ staticConfigs: { 'chronik.topics.max': '3', 'chronik.partitions.max': '5' } })
   assert.deepEqual(
     await create(
@@ -142,7 +142,7 @@ test('bounds on topics and partitions are kept, within one request too', async (
   assert.equal(grown && errorName(grown.errorCode), 'POLICY_VIOLATION')
 })
 
-test('validateOnly answers as the real thing and changes nothing', async () => {
+test('validateOnly returns the same result as a real request and changes nothing', async () => {
   const rig = await openController()
   const [result] = await rig.controller.createTopics([topic('a', { numPartitions: 4 })], { validateOnly: true })
   assert.deepEqual([result?.errorCode, result?.numPartitions, result?.topicId], [0, 4, ZERO_UUID])
@@ -178,7 +178,7 @@ test('topics are deleted by name or id, once', async () => {
   assert.notEqual(rig.controller.image.topics.get('a')?.id, results[0]?.topicId)
 })
 
-test('partitions are added, never taken away', async () => {
+test('partitions can be added but not removed', async () => {
   const rig = await openController()
   await create(rig, topic('a', { numPartitions: 2 }))
   const add = async (count: number, assignments: { brokerIds: number[] }[] | null = null) => {
@@ -196,7 +196,7 @@ test('partitions are added, never taken away', async () => {
   )
 })
 
-test('producer ids are given in blocks and never twice, over restarts and lost leaderships', async () => {
+test('producer ids are allocated in blocks and never reused, across restarts and leader changes', async () => {
   let rig = await openController()
   const blocks: number[] = []
   for (let i = 0; i < 3; i++) {
@@ -235,7 +235,7 @@ test('topics are created on first use, internal ones with their own configs', as
   assert.equal((await rig.controller.deleteTopics([{ name: OFFSETS_TOPIC }]))[0]?.errorCode, 42)
 })
 
-test('brokers register once per change', async () => {
+test('a broker registration is written only when it changes', async () => {
   const rig = await openController()
   const broker = {
     nodeId: asNodeId(1),
@@ -255,7 +255,7 @@ test('brokers register once per change', async () => {
   assert.equal((await openController({ log: rig.log })).controller.image.brokers.get('1')?.rack, 'r')
 })
 
-test('the feed tells each change once, before the command is answered', async () => {
+test('listeners are notified of each change once, before the command resolves', async () => {
   const rig = await openController()
   const feed: string[] = []
   const names = (kind: string, topics: MetadataChange['topicsCreated']) =>
@@ -274,7 +274,7 @@ test('the feed tells each change once, before the command is answered', async ()
   assert.deepEqual(feed, ['created a 1', 'created b 1', 'changed a 3', 'deleted b 1'])
 })
 
-test('an unknown commit is a timeout; a full disk and a lost controller are certain refusals', async () => {
+test('an unknown commit outcome is a timeout; a full disk and a lost leadership are definite errors', async () => {
   const rig = await openController()
   rig.log.refuseWith = 'storage-full'
   assert.match(await createOne(rig, {}), /^KAFKA_STORAGE_ERROR/)
@@ -288,7 +288,7 @@ test('an unknown commit is a timeout; a full disk and a lost controller are cert
   assert.equal(rig.controller.image.topics.size, 0)
 })
 
-test('records of every kind come back as they were, and a later kind is refused', () => {
+test('every record type round-trips, and an unknown type is rejected', () => {
   const text = fc.string({ maxLength: 20 })
   const id = fc.uint8Array({ minLength: 16, maxLength: 16 }).map((bytes) => Buffer.from(bytes).toString('base64url'))
   const nodes = fc.array(fc.array(fc.nat(100).map(asNodeId), { maxLength: 3 }), { maxLength: 4 })
@@ -325,7 +325,7 @@ test('records of every kind come back as they were, and a later kind is refused'
     type: 'broker',
     broker: { nodeId: asNodeId(7), directoryId: 'd', rack: 'r', listeners: [], raft: null, http: null },
   })
-  // As it was written before brokers told these addresses: version 0, without the two last fields.
+  // The format from before brokers registered these addresses: version 0, without the last two fields.
   const old = Uint8Array.from([...before.subarray(0, -3), before.at(-1)!])
   old[3] = 0
   assert.deepEqual(decodeMetadataRecord(old), decodeMetadataRecord(before))

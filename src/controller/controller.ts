@@ -1,5 +1,5 @@
-// The controller: the cluster's metadata as a replicated state machine, and the commands that change it. Every node follows
-// the metadata log, so that answers about metadata are local; commands are decided where its leader is.
+// The controller: the cluster metadata as a replicated state machine, and the commands that change it. Every node follows the
+// metadata log, so metadata reads are local. Commands are decided on the log's leader.
 
 import type { NodeId } from '../base/brand.ts'
 import { eraOf } from '../base/era.ts'
@@ -34,24 +34,24 @@ export interface ControllerOptions {
   readonly log: ReplicatedLog
   readonly nodeId: NodeId
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'host' | 'log'>
-  /** Configs that this broker was started with: validated text by name (`validateBrokerConfigs`). */
+  /** This broker's static configs, as validated strings by name (`validateBrokerConfigs`). */
   readonly staticConfigs: ConfigTexts
-  /** For a cluster that is formed by this start; random when absent. 22 characters of URL-safe base64. */
+  /** The id to use if this start forms the cluster: 22 characters of URL-safe base64. Random by default. */
   readonly clusterId?: string
   /**
-   * The nodes that formed the cluster. They count for placement from the first record on: a topic that is created before all of
-   * them have registered must not go without a replica for ever. Absent: only nodes that have registered count.
+   * The nodes that formed the cluster. Placement uses them from the first record on, so that a topic created before they have all
+   * registered does not permanently lack a replica. If absent, only registered nodes are used.
    */
   readonly members?: readonly Voter[]
-  /** Whether a node can be reached and is a good place for a new replica; absent: every one is. */
+  /** Whether a node is reachable and can take a new replica. By default, every node is. */
   readonly isUp?: (node: NodeId) => boolean
-  /** The levels of formats that this build knows; others in tests. */
+  /** The feature levels that this build supports. Tests override it. */
   readonly levels?: LevelRange
-  /** Absent: every node runs this build. */
+  /** By default, every node is assumed to run this build. */
   readonly buildOf?: BuildOf
 }
 
-/** After a first append that was refused. */
+/** The retry delay after the cluster's first append was rejected. */
 const FORM_RETRY_MS = 1_000
 
 export class Controller extends CommandMethods implements MetadataView {
@@ -130,8 +130,8 @@ export class Controller extends CommandMethods implements MetadataView {
   }
 
   /**
-   * Replays the metadata log and follows it. Resolves when the cluster has its id here: on a node by itself it then serves as
-   * controller, in a cluster a leader is known and has been heard.
+   * Replays the metadata log and follows it. Resolves once this node knows the cluster id, and is either the active controller or has
+   * caught up with a known leader.
    */
   static async open(options: ControllerOptions): Promise<Controller> {
     const controller = new Controller(options)
@@ -167,7 +167,7 @@ export class Controller extends CommandMethods implements MetadataView {
     if (clusterId !== '' && (follows || this.#machine.serving !== undefined)) this.#onReady?.()
   }
 
-  /** The first leader gives the cluster its id; where its commit fails, the next leader does. */
+  /** The first leader assigns the cluster id. If its commit fails, the next leader does. */
   async #form(clusterId: string, members: readonly Voter[]): Promise<void> {
     const founders = { members, own: this.knownLevels, buildOf: this.#buildOf }
     const level = await foundersLevel(this.#env, founders)
@@ -177,7 +177,7 @@ export class Controller extends CommandMethods implements MetadataView {
       response: undefined,
     }))
     const settled = formed.then(({ kind }) => {
-      // Refused: the disk is full, say. Where this node no longer leads, the next serving epoch forms the cluster.
+      // Retry if rejected, for example by a full disk. If this node no longer leads, the next leader forms the cluster.
       if (kind !== 'rejected' || this.#machine.serving === undefined) return
       this.#env.timers.after(FORM_RETRY_MS, () => {
         if (this.image.clusterId === '') void this.#form(clusterId, members)
@@ -269,7 +269,7 @@ function snapshotInterval(staticBroker: ConfigTexts): SnapshotInterval {
   }
 }
 
-/** A random UUID (version 4) in Kafka's text form. Never one that begins with '-', which tools take for a flag. */
+/** A random UUID (version 4) in Kafka's text form. It never begins with '-', which tools would mistake for a flag. */
 export function newUuid(random: Env['random']): string {
   for (;;) {
     const bytes = random.bytes(16)

@@ -1,5 +1,5 @@
-// Decides CreateTopics and the creation of topics on first use. The checks and their order follow Kafka's
-// ReplicationControlManager; the sentences are our own.
+// Decides CreateTopics and automatic topic creation. The checks and their order follow Kafka's ReplicationControlManager, but the
+// error messages differ.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { validateTopicConfigs } from '../base/config/validate.ts'
@@ -101,7 +101,7 @@ export function decideCreateTopics(
       ? refused(topic, failed('INVALID_REQUEST', `Topic '${topic.name}' is in the request twice.`))
       : decideOne(after, topic, context)
     changes.push(...decided.changes)
-    // Each is decided against what those before it leave behind: names may collide, bounds may be reached.
+    // Decide each topic against the state after the earlier ones, because names may collide and limits may be reached.
     after = decided.changes.reduce(applyRecord, after)
     response.push(decided.response)
   }
@@ -188,7 +188,7 @@ function decideOne(state: MetadataState, topic: CreateTopic, context: BatchConte
   return { changes, response: { ...result, topicId: id, configs } }
 }
 
-/** What the node itself sets on an internal topic; configs that a client gives come on top. */
+/** The configs that the node sets on an internal topic. Configs from the client override them. */
 function presetConfigs(topic: string, broker: BrokerConfigs): ConfigText[] {
   const spec = internalTopicSpec(topic)
   if (spec === undefined) return []
@@ -287,7 +287,10 @@ function refusedPlacement(error: Parameters<typeof failed>[0], message: string):
   return { ok: false, error: failed(error, message) }
 }
 
-/** The cluster's own bounds; past them it refuses rather than fall over. What it makes for itself does not count: coordinators need it. */
+/**
+ * Enforces the cluster's topic and partition limits, which prevent overload. Internal topics are exempt, because coordinators need
+ * them.
+ */
 export function checkBounds(
   { topics, partitionCount }: MetadataState,
   added: { readonly topics: number; readonly partitions: number },

@@ -72,7 +72,7 @@ function decideDeleteTopics(
   { twice }: BatchContext,
 ): Decision<MetadataRecord, DeleteTopicResult[]> {
   const changes: MetadataRecord[] = []
-  // Of a topic that was created since the first piece of the request, `twice` says nothing.
+  // `twice` misses duplicates of a topic that was created after the request's first chunk.
   const deleted = new Set<string | undefined>()
   const response = keys.map((key): DeleteTopicResult => {
     const topic = topicOfKey(state, key)

@@ -1,5 +1,5 @@
-// The data directory says which level of formats may be in it, since a start reads it before it can read the metadata. It follows the
-// metadata: durable there first, so that a build which does not know the level refuses the directory.
+// Copies the active feature level from the metadata to the data directory, which startup reads before it can read the metadata. The
+// level is durable in the directory before data of that level is written, so a build without that level refuses the directory.
 
 import type { Env, Timer } from '../env/env.ts'
 import { isDiskError } from '../storage/files.ts'
@@ -22,7 +22,7 @@ export class DirectoryLevel {
   #timer: Timer | undefined
   #closed = false
 
-  /** Follows until `close`. */
+  /** Follows the metadata until `close`. */
   constructor(options: DirectoryLevelOptions) {
     this.#options = options
     this.#stopListening = options.controller.onChange(() => this.#follow())
@@ -51,11 +51,11 @@ export class DirectoryLevel {
       this.#follow()
     } catch (error) {
       if (this.#closed) return
-      // Law R4: what a failed sync has covered is not written again.
+      // Law R4: a write is not retried after a failed fsync.
       if (!isDiskError(error, 'ENOSPC')) {
         return env.host.fatal('the feature level could not be persisted', error)
       }
-      // Nothing of the level is written to the directory until it is noted.
+      // Nothing in the new level's formats is written to the directory until the level is persisted.
       env.log.warn('the disk is full: the feature level could not be persisted', { level })
       this.#timer = env.timers.after(RETRY_MS, () => {
         this.#writing = false

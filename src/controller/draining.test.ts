@@ -1,11 +1,11 @@
-// An operator's intent that a node lead nothing.
+// Tests the metadata flag that drains a node of its leaderships.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
 import { openController } from './testing/controller-double.ts'
 
-test('draining is an intent that outlives a restart', async () => {
+test('draining survives a restart', async () => {
   const rig = await openController()
   assert.equal((await rig.controller.setDraining(asNodeId(9), true)).errorCode, 8)
   assert.equal((await rig.controller.setDraining(asNodeId(1), true)).errorCode, 0)

@@ -1,4 +1,4 @@
-// The first append of a cluster, which gives it its id.
+// Tests a cluster's first append, which assigns the cluster id.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -6,7 +6,7 @@ import { FakeClock } from '../env/testing/fake-clock.ts'
 import { ReplicatedLogDouble } from '../replicated-log/testing/double.ts'
 import { openController } from './testing/controller-double.ts'
 
-test('a cluster whose first append is refused is formed once there is room', async () => {
+test('a cluster whose first append is rejected forms once there is disk space', async () => {
   const [log, time] = [new ReplicatedLogDouble(), new FakeClock()]
   log.refuseWith = 'storage-full'
   let open = false

@@ -1,5 +1,5 @@
-// The first records of a cluster. It starts at the highest level of formats that all its founders know: they are there, or were a
-// moment ago, since a cluster forms of no fewer.
+// The first metadata records of a new cluster. It starts at the highest feature level that all its founders support. They are all up,
+// or just were, because forming a cluster needs every founder.
 
 import { highestCommon, Level, type LevelRange } from '../base/format-level.ts'
 import type { Voter } from '../base/voter.ts'
@@ -8,11 +8,11 @@ import type { BuildOf } from './levels.ts'
 import type { BrokerImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 
-/** How long founders may take to say which levels they know. One that has died since must not hold up the others. */
+/** How long to wait for the founders to report their feature levels. A founder that has since died must not block the others. */
 const FOUNDERS_MS_MAX = 2_000
 const ASK_EVERY_MS = 10
 
-/** Of the records in the metadata log. */
+/** The format version of the metadata log's records. */
 const METADATA_FEATURE = { type: 'feature', name: 'chronik.metadata', level: 1 } as const
 
 export function firstRecords(clusterId: string, members: readonly Voter[], level: number): readonly MetadataRecord[] {
@@ -24,7 +24,7 @@ export function firstRecords(clusterId: string, members: readonly Voter[], level
   ]
 }
 
-/** The lowest that this build knows where a founder does not say: it rises later, as everywhere. */
+/** Returns the highest level common to all founders. If one does not report, returns this build's lowest, which is raised later. */
 export async function foundersLevel(env: RetryEnv, { members, own, buildOf }: FoundersOptions): Promise<number> {
   const loop = new RetryLoop(env, { delay: ASK_EVERY_MS, attemptsMax: FOUNDERS_MS_MAX / ASK_EVERY_MS + 1 })
   do {
@@ -41,7 +41,7 @@ interface FoundersOptions {
   readonly buildOf: BuildOf
 }
 
-/** A node of the cluster that has not said yet where clients find it. */
+/** A broker entry for a founder that has not registered its listeners yet. */
 function unregistered({ nodeId, directoryId }: Voter): BrokerImage {
   return { nodeId, directoryId, rack: null, listeners: [], raft: null, http: null }
 }

@@ -10,7 +10,7 @@ import { topicNameProblem } from './topic-names.ts'
 /** Every node keeps the id in memory, and each of the group's records in the metadata log repeats it. */
 export const CONFIGURED_GROUP_ID_LENGTH_MAX = 1_000
 
-/** Why this group id can have no configs; undefined if it can. */
+/** Returns the reason why this group id cannot have configs, or undefined if it can. */
 export function groupResourceRefusal(
   image: Pick<MetadataImage, 'features'>,
   groupId: string,
@@ -28,7 +28,7 @@ export function groupResourceRefusal(
   return failed('UNSUPPORTED_VERSION', text)
 }
 
-/** `count`: the groups that have configs without the one that is to get its first. */
+/** Enforces the limit on groups with configs. `count` excludes the group that is about to get its first config. */
 export function groupCountRefusal(count: number, broker: BrokerConfigs): CommandResult | undefined {
   const max = broker['chronik.group.configs.max']
   if (count < max) return undefined

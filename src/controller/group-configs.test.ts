@@ -32,7 +32,7 @@ async function alter(
   return results
 }
 
-test('a group has its own configs, then the defaults of the broker, and listeners are told', async () => {
+test("a group's own configs override the broker defaults, and listeners are notified", async () => {
   const rig = await openController({ staticConfigs: { 'group.share.delivery.count.limit': '7' } })
   const { controller } = rig
   const changes: boolean[] = []

@@ -1,4 +1,4 @@
-// Thousands of topics in one request: decided in several turns, answered as if it had been one.
+// Tests requests with thousands of topics, which are decided over several event loop turns but get one consistent response.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -23,12 +23,12 @@ const errors = (results: readonly CreateTopicResult[]): Record<string, string> =
     results.filter(({ errorCode }) => errorCode !== 0).map(({ name, errorCode }) => [name, errorName(errorCode)]),
   )
 
-test('each topic is held against all before it, in whichever piece they were', async () => {
+test('each topic is checked against all earlier ones, across chunks', async () => {
   const rig = await openController({ staticConfigs: { 'chronik.topics.max': '1001' } })
   const names = Array.from({ length: 1_000 }, (_, i) => `t${i}`)
   const asked = ['a.b', 'twice', ...names, 'a_b', 'twice', 'beyond'].map((name) => topic(name))
   const creating = rig.controller.createTopics(asked)
-  // Who comes meanwhile is answered meanwhile, by what is there by then.
+  // Concurrent requests are decided between chunks, against the state at that time.
   const meanwhile = rig.controller.createTopics([topic('t0'), topic('t999')])
   await rig.time.settle()
   const results = await creating
@@ -46,7 +46,7 @@ test('each topic is held against all before it, in whichever piece they were', a
   assert.equal(rig.controller.image.topics.size, 1_001)
 })
 
-test('what is only validated is held against the rest of its request, in whichever piece that is', async () => {
+test('with validateOnly, each topic is checked against the rest of its request, across chunks', async () => {
   const rig = await openController({ staticConfigs: { 'chronik.topics.max': '1001' } })
   const names = Array.from({ length: 1_000 }, (_, i) => `t${i}`)
   const asked = ['a.b', ...names, 'a_b', 'beyond'].map((name) => topic(name))
@@ -56,7 +56,7 @@ test('what is only validated is held against the rest of its request, in whichev
   assert.equal(rig.controller.image.topics.size, 0)
 })
 
-test('a topic that is to be deleted by its name and by its id is in the request twice', async () => {
+test('deleting a topic by both name and id counts as a duplicate', async () => {
   const rig = await openController()
   const names = Array.from({ length: 500 }, (_, i) => `t${i}`)
   const creating = rig.controller.createTopics(names.map((name) => topic(name)))
@@ -76,7 +76,7 @@ test('a topic that is to be deleted by its name and by its id is in the request 
   assert.deepEqual([...rig.controller.image.topics.keys()], ['t0'])
 })
 
-test('no client is told to send all of it again where some of it was done', async () => {
+test('a partly applied request never gets an error that makes the client resend all of it', async () => {
   const topics = Array.from({ length: 1_000 }, (_, i) => topic(`t${i}`))
   const refuse = (error: CommandResult, some: readonly CreateTopic[]) => COMMANDS.createTopics.refuse(error, [some])
   const answer = async (leadsFor: number): Promise<Set<string>> => {

@@ -1,6 +1,6 @@
-// A request may name every topic of the cluster. Deciding all of that takes longer than nodes wait for each other's heartbeats, so it is
-// done in pieces, one in each turn of the event loop. Each piece is decided against the state that all before it leave behind, committed
-// or not, as one that came by itself would be; nothing that a request names is divided.
+// Splits large controller requests into chunks, and decides one chunk per event loop turn. A request may name every topic in the
+// cluster, and deciding it at once would exceed the heartbeat timeout. Each chunk is decided like a separate request, against the
+// state after all earlier chunks, committed or not. A single item is never split.
 
 import { repeated } from '../base/repeated.ts'
 import type { Timers } from '../env/env.ts'
@@ -18,10 +18,10 @@ import {
 } from './commands.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 
-/** Of what is decided in one turn. An item that changes one thing weighs 1: some ten microseconds, until it is applied. */
+/** The maximum weight of one chunk. An item that makes one change weighs 1, and takes about ten microseconds to decide and apply. */
 export const PIECE_WEIGHT_MAX = 100
 
-/** The weight of creating or opening a topic with so many partitions. */
+/** The weight of creating or opening a topic with `count` partitions. */
 export const weightOfPartitions = (count: number): number => 1 + 0.1 * Math.max(0, count)
 
 type BatchArgs = readonly [
@@ -31,9 +31,9 @@ type BatchArgs = readonly [
 type ItemOf<Args extends BatchArgs> = NoInfer<Args[0][number]>
 
 export interface BatchContext extends CommandContext {
-  /** The keys (`keyOf`) that the request has more than once, in any of its pieces. */
+  /** The keys (`keyOf`) that occur more than once in the whole request. */
   readonly twice: ReadonlySet<string | undefined>
-  /** The context of the first piece, before the request changed anything. */
+  /** The context of the first chunk, before the request changed anything. */
   readonly initial: CommandContext
 }
 
@@ -44,12 +44,12 @@ interface Batch<Args extends BatchArgs, Result> extends Pick<
   /** The result for one item. */
   readonly result: json.Type<Result>
   readonly refuse: (error: CommandResult, item: ItemOf<Args>) => NoInfer<Result>
-  /** Compare `PIECE_WEIGHT_MAX`. Default: 1. */
+  /** The item's weight, relative to `PIECE_WEIGHT_MAX`. Defaults to 1. */
   readonly weightOf?: (item: ItemOf<Args>) => number
   readonly keyOf?: (item: ItemOf<Args>, state: MetadataState) => string | undefined
   /** Equal items count as one, and get one result. */
   readonly mergesEqualItems?: true
-  /** Decides one piece. With the option `validateOnly`, its records are not written. */
+  /** Decides one chunk. With the option `validateOnly`, its records are not written. */
   readonly decide: (
     state: MetadataState,
     items: readonly ItemOf<Args>[],
@@ -70,7 +70,7 @@ export function defineBatchCommand<Args extends BatchArgs, Result extends Comman
   function run(host: CommandHost, args: Args): Promise<Result[]> {
     const [items, options] = [itemsOf(args), args[1]]
     let request: Pick<BatchContext, 'twice' | 'initial'> | undefined
-    // With `validateOnly` nothing is written, but later pieces are still decided against the effects of earlier ones.
+    // With `validateOnly` nothing is written, but later chunks are still decided against the effects of earlier ones.
     let simulated: MetadataState | undefined
     const decidePiece = (tip: MetadataState, piece: readonly ItemOf<Args>[]): Decided<Result[]> => {
       const state = simulated ?? tip
@@ -95,12 +95,12 @@ export function defineBatchCommand<Args extends BatchArgs, Result extends Comman
 
 export interface Pieces<Item, Result extends CommandResult> {
   readonly weightOf: (item: Item) => number
-  /** Decides before it returns, and resolves when that is committed. */
+  /** Decides synchronously, and resolves when the decision is committed. */
   readonly decide: (some: readonly Item[]) => Promise<readonly Result[]>
   readonly refuse: (error: CommandResult, some: readonly Item[]) => readonly Result[]
 }
 
-/** The results in the order of the items. */
+/** Decides the items in chunks, one per event loop turn. Returns the results in item order. */
 export async function inPieces<Item, Result extends CommandResult>(
   timers: Pick<Timers, 'soon'>,
   items: readonly Item[],
@@ -110,7 +110,7 @@ export async function inPieces<Item, Result extends CommandResult>(
   for (const piece of piecesOf(items, weightOf)) {
     if (decisions.length > 0) await new Promise<void>((resolve) => void timers.soon(resolve))
     const decided = decide(piece)
-    // Promise.all tells of a failure; until then it is nobody's.
+    // Prevents an unhandled rejection. Promise.all reports the failure below.
     decided.catch(() => undefined)
     decisions.push(decided)
   }
@@ -134,8 +134,8 @@ function piecesOf<Item>(items: readonly Item[], weightOf: (item: Item) => number
 }
 
 /**
- * Where another controller took over between two pieces, some of the request is done and some is not. `NOT_CONTROLLER` would say that
- * nothing of it was, and clients would send all of it again.
+ * If the controller changed between two chunks, only part of the request was applied. `NOT_CONTROLLER` would imply that nothing was,
+ * and clients would resend everything, so it is replaced with a timeout.
  */
 function oneAnswer<Item, Result extends CommandResult>(
   items: readonly Item[],

@@ -1,22 +1,22 @@
-// The table of internal topics, in which coordinators keep their state: from which feature level each exists, and how it is created.
+// The internal topics in which coordinators keep their state, with the feature level that introduces each and its layout.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { Level } from '../base/format-level.ts'
 import { type MetadataImage, OFFSETS_TOPIC, type TopicImage, TRANSACTIONS_TOPIC } from './metadata/metadata-image.ts'
 
 export const SHARE_STATE_TOPIC = '__share_group_state'
-/** Not `_schemas`, which a registry that a user runs beside the cluster may have. */
+/** Not `_schemas`, because an external schema registry may already use that name. */
 export const SCHEMAS_TOPIC = '__chronik_schemas'
 
 export interface InternalTopicSpec {
   readonly level: number
-  /** Completes "holds the state of all". */
+  /** What the topic stores, for messages of the form "holds the state of all …". */
   readonly holds: string
   /** Configs that can have no other value, because the coordinator would lose state. */
   readonly fixed: ReadonlyMap<string, string>
   readonly layout: (broker: BrokerConfigs) => {
     readonly partitions: number
-    /** -1: derived from the size of the cluster. */
+    /** -1 derives it from the cluster size. */
     readonly replicationFactor: number
     readonly segmentBytes: number
   }
@@ -89,13 +89,13 @@ export function internalTopicSpec(name: string): InternalTopicSpec | undefined {
   return SPECS.get(name)
 }
 
-/** Undefined also where a user created a topic of that name before it was reserved. Such a topic stays the user's. */
+/** Also returns undefined if a user created a topic with this name before it was reserved. That topic remains a user topic. */
 export function internalTopic(image: Pick<MetadataImage, 'topics'>, name: string): TopicImage | undefined {
   const topic = image.topics.get(name)
   return topic?.isInternal === true ? topic : undefined
 }
 
-/** Of the internal topics, a backup copies only the registry's record by record. */
+/** Whether a backup copies the topic's records. The schema registry's topic is the only internal one that it copies. */
 export function isBackedUp({ name, isInternal }: Pick<TopicImage, 'name' | 'isInternal'>): boolean {
   return !isInternal || name === SCHEMAS_TOPIC
 }
@@ -104,7 +104,7 @@ export function internalTopicsIn(image: Pick<MetadataImage, 'topics'>): TopicIma
   return [...SPECS.keys()].flatMap((name) => internalTopic(image, name) ?? [])
 }
 
-/** Why a config of the topic can't be changed; undefined: it can. */
+/** Returns the reason why this config of the topic cannot be changed, or undefined if it can. */
 export function fixedConfigProblem(topic: Pick<TopicImage, 'name' | 'isInternal'>, config: string): string | undefined {
   const spec = topic.isInternal ? SPECS.get(topic.name) : undefined
   if (spec?.fixed.has(config) !== true) return undefined

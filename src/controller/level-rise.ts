@@ -1,5 +1,5 @@
-// The level of formats rises by itself: once all nodes have known a later one for a while, in which each of them could still go back to
-// the build before. Each node counts for itself, restarts apart (`storage/directory/level-age.ts`); the controller raises.
+// Raises the feature level automatically once all nodes have supported a higher one for a delay, during which any node can still be
+// downgraded. Each node tracks that time itself, across restarts (`storage/directory/level-age.ts`). The controller raises the level.
 
 import type { NodeId } from '../base/brand.ts'
 import { LEVEL_FEATURE, type LevelRange } from '../base/format-level.ts'
@@ -14,7 +14,7 @@ import { levelOf } from './metadata/metadata-image.ts'
 interface Build {
   readonly levels: LevelRange
   readonly version: string | null
-  /** By the monotonic clock of this node: since when the builds there have known the latest of these levels, or later. */
+  /** Since when, on this node's monotonic clock, that node has supported `levels.max` or a higher level. */
   readonly knownSinceMs: number
 }
 
@@ -39,7 +39,7 @@ export class LevelRise {
   #raising = false
   #closed = false
 
-  /** Looks until `close`. */
+  /** Polls until `close`. */
   constructor(options: LevelRiseOptions) {
     this.#options = options
     this.#look()
@@ -70,7 +70,7 @@ export class LevelRise {
     try {
       await this.#options.store.levelAge.keep()
     } catch (error) {
-      // The next look tries again where the disk is full. Law R4: what a failed sync has covered is not written again.
+      // If the disk is full, the next check retries. Other errors are fatal, because a write is not retried after a failed fsync (law R4).
       if (this.#closed || isDiskError(error, 'ENOSPC')) return
       this.#options.env.host.fatal('the age of the feature level could not be persisted', error)
     }
@@ -85,7 +85,7 @@ export class LevelRise {
       { ...upgrade, upgradeType: UpgradeType.upgrade },
     ])
     this.#raising = false
-    // It is tried again with the next look.
+    // The next check retries.
     if (errorCode !== ErrorCode.NONE) {
       env.log.warn('the feature level could not be raised', { level, reason: errorMessage })
     }

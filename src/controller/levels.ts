@@ -1,5 +1,5 @@
-// The highest feature level that the nodes' builds support (`base/format-level.ts`). It rises only while every
-// member is connected and knows the next one: a node that is away may come back as the build that it was.
+// Decides feature level upgrades (`base/format-level.ts`). The level rises only while every member is connected and supports the new
+// level, because a disconnected node may return with its old build.
 
 import type { NodeId } from '../base/brand.ts'
 import { isKnown, Level, LEVEL_FEATURE, type LevelRange, rangeText } from '../base/format-level.ts'
@@ -10,12 +10,12 @@ import { type CommandResult, commandResult, defineCommand, DONE, failed, validat
 import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 
-/** What the process of a node says of itself; undefined: it is not connected, or has not said so yet. */
+/** Returns the version and feature levels that a node reports, or undefined if it is not connected or has not reported yet. */
 export type BuildOf = (node: NodeId) => { readonly levels: LevelRange; readonly version: string | null } | undefined
 
 type Nodes = Pick<MetadataImage, 'members' | 'features'>
 
-/** Why formats of this level can't be written yet, and what to do; undefined: every node is there and knows them. */
+/** Returns why this level cannot be activated yet and what to do, or undefined if every node is connected and supports it. */
 export function levelObstacle({ members }: Nodes, level: number, buildOf: BuildOf): string | undefined {
   const nodes = [...members.keys()].map((nodeId) => ({ nodeId, build: buildOf(nodeId) }))
   const away = nodes.filter(({ build }) => build === undefined).map(({ nodeId }) => nodeId)
@@ -33,7 +33,7 @@ export function levelObstacle({ members }: Nodes, level: number, buildOf: BuildO
   return without.length === 0 ? undefined : `${without.join('; ')}: install this version there first`
 }
 
-/** The highest level that could be in force now: the present one, or a later one that nothing is in the way of. */
+/** Returns the highest level that could be activated now, or the current level if there is none. */
 export function nextLevel(image: Nodes, own: LevelRange, buildOf: BuildOf): number {
   const present = levelOf(image)
   for (let level = own.max; level > present; level--) {
@@ -42,7 +42,7 @@ export function nextLevel(image: Nodes, own: LevelRange, buildOf: BuildOf): numb
   return present
 }
 
-/** As Kafka numbers them in UpdateFeatures. */
+/** The upgrade types of Kafka's UpdateFeatures. */
 export const UpgradeType = { upgrade: 1, safeDowngrade: 2, unsafeDowngrade: 3 } as const
 
 /** An `upgradeType` that is none of `UpgradeType` is refused. */
@@ -50,7 +50,7 @@ const featureUpdate = json.object({ feature: json.string, maxVersionLevel: json.
 type FeatureUpdate = json.Infer<typeof featureUpdate>
 
 export const featureCommands = {
-  /** All updates or none. INVALID_UPDATE_VERSION: the message names the obstacle. */
+  /** Applies all updates or none. With INVALID_UPDATE_VERSION, the message names the obstacle. */
   updateFeatures: defineCommand({
     since: Level.SAID,
     args: json.tuple(json.array(featureUpdate), validateOnlyOption),

@@ -1,4 +1,4 @@
-// Requests that name every topic of the cluster: the node goes on with its clients while it decides them.
+// Tests that requests which name every topic in the cluster do not block the node's other clients.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 
 const COUNT = 1_000
 
-/** Things with a name under that key, and how often one was asked for it. */
+/** Creates objects with a name under `key`, and counts how often the names are read. */
 function counted<Key extends string>(key: Key) {
   const asked = { times: 0 }
   const all = Array.from({ length: COUNT }, (_, i) =>
@@ -23,7 +23,7 @@ function counted<Key extends string>(key: Key) {
   return { asked, all }
 }
 
-test('each turn decides a piece, whatever the request asks', async () => {
+test('every kind of request is decided one chunk per event loop turn', async () => {
   const commands = new LoglessController()
   const names = Array.from({ length: COUNT }, (_, i) => `t${i}`)
   const topics = names.map((name) => ({ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }))
@@ -54,7 +54,7 @@ test('each turn decides a piece, whatever the request asks', async () => {
   }
 })
 
-test('no name is held against all the others', async () => {
+test('names are not compared pairwise', async () => {
   const commands = new LoglessController()
   const resources = counted('resourceName')
   const altered = resources.all.map((one) => Object.assign(one, { resourceType: ResourceType.topic, configs: [] }))
@@ -67,7 +67,7 @@ test('no name is held against all the others', async () => {
   assert.ok(topics.asked.times < 10 * COUNT, `${topics.asked.times} times`)
 })
 
-test('a topic that somebody creates between two pieces is deleted once, though the request names it twice', async () => {
+test('a topic created between two chunks is deleted once, although the request names it twice', async () => {
   const commands = new LoglessController()
   const others = Array.from({ length: PIECE_WEIGHT_MAX }, (_, i) => ({ name: `t${i}` }))
   const deleted = commands.deleteTopics([...others, { name: 'new' }, { name: 'new' }])

@@ -17,7 +17,7 @@ import {
 import type { BrokerImage } from './metadata/metadata-image.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 
-/** Ids that one block holds, as in Kafka's ProducerIdsBlock. */
+/** The number of ids in a block, as in Kafka's ProducerIdsBlock. */
 const PRODUCER_ID_BLOCK = 1000
 const PRODUCER_IDS_PER_ERA = 1_000_000_000_000
 
@@ -55,14 +55,14 @@ export const nodeCommands = {
       return { changes: same ? [] : [{ type: 'draining', nodeId, draining }], response: DONE }
     },
   }),
-  /** Returns `count` ids from `first` on that were never assigned. `usedBelow`: another cluster has assigned the ids below it. */
+  /** Returns `count` unassigned ids, starting at `first`. `usedBelow` excludes lower ids, which another cluster has assigned. */
   allocateProducerIds: defineCommand({
     since: Level.FIRST,
     args: json.tuple(json.optional(json.object({ usedBelow: json.optional(json.number) }))),
     result: json.object({ ...RESULT_FIELDS, first: json.number, count: json.integer }),
     refuse: (error) => ({ ...error, first: -1, count: 0 }),
     decide: ({ nextProducerId }, [{ usedBelow = 0 } = {}], { era }) => {
-      // Where loss was accepted, blocks may have been given of which this log knows nothing.
+      // After an accepted loss, blocks may have been allocated that this log does not record.
       const first = firstProducerId(Math.max(nextProducerId, era * PRODUCER_IDS_PER_ERA), usedBelow)
       return {
         changes: [{ type: 'producerIds', next: first + PRODUCER_ID_BLOCK }],
@@ -100,12 +100,12 @@ function decideRegistration(
   return { changes: same ? [] : [{ type: 'broker', broker: canonical(broker) }], response: DONE }
 }
 
-/** Law R6: another directory is another replica, whatever the node is called. */
+/** Law R6: a different data directory is a different replica, even under the same node id. */
 function otherDirectory({ nodeId, directoryId }: BrokerImage): string {
   return `Node ${nodeId} is registered with a data directory other than ${directoryId}; start it with its own directory.`
 }
 
-/** With the fields in one order, so that equal registrations compare equal. */
+/** Puts the fields in a fixed order, so that equal registrations serialize identically. */
 function canonical(broker: BrokerImage): BrokerImage {
   const { nodeId, directoryId, rack, listeners, raft, http } = broker
   return {

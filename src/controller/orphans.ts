@@ -1,4 +1,4 @@
-// What deletions left behind.
+// Removes the replicas that deleted topics left on disk.
 
 import type { MetadataView } from './metadata/metadata-view.ts'
 import { logIdOf, METADATA_LOG_ID } from './metadata/metadata-image.ts'
@@ -7,8 +7,8 @@ import type { LogHost } from '../replicated-log/replicated-log.ts'
 import type { Store } from '../storage/store.ts'
 
 /**
- * Replicas of topics whose deletion was committed while their files were still there. Only after the registration: by then
- * this node has applied at least what it had applied when it last ran, so a topic that is missing was deleted.
+ * Drops replicas whose topic was deleted before their files were removed. Call it only after registration. By then this node has
+ * applied at least as much metadata as in its previous run, so a missing topic really was deleted.
  */
 export function dropOrphans(parts: {
   readonly env: Pick<Env, 'log'>
@@ -25,7 +25,7 @@ export function dropOrphans(parts: {
   for (const { id } of [...store.logs()]) {
     if (wanted.has(id)) continue
     env.log.info('deleting a replica whose topic is no longer in the metadata', { log: id })
-    // Through the host: that of a topic which was made and deleted just now may still be opening.
+    // Drop it through the host, because the log of a topic that was just created and deleted may still be opening.
     host.drop(id).catch((error: unknown) => {
       env.log.error('the log of a deleted partition could not be removed', { log: id, error: String(error) })
     })

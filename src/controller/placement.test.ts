@@ -1,4 +1,4 @@
-// Where replicas go.
+// Tests replica placement.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -20,7 +20,7 @@ function assignmentsOf(
   return placed.assignments
 }
 
-test('leaders and replicas are spread evenly, and one after the other over several topics', () => {
+test('leaders and replicas are spread evenly, and the rotation continues across topics', () => {
   const nodes = [1, 2, 3, 4, 5].map((id) => node(id))
   const counts = new Map<number, number>()
   const leaders = new Map<number, number>()
@@ -44,7 +44,7 @@ test('when a node fails, all others take over some of its partitions', () => {
   assert.deepEqual([...heirs].toSorted(), [2, 3, 4])
 })
 
-test('no two replicas share a rack while there are racks enough', () => {
+test('no two replicas share a rack if there are enough racks', () => {
   const nodes = [node(1, 'a'), node(2, 'a'), node(3, 'b'), node(4, 'b'), node(5, 'c'), node(6, 'c')]
   const rackOf = new Map(nodes.map(({ nodeId, rack }) => [Number(nodeId), rack]))
   for (const replicas of assignmentsOf(nodes, { count: 60, replicationFactor: 3 })) {
@@ -55,7 +55,7 @@ test('no two replicas share a rack while there are racks enough', () => {
   }
 })
 
-test('a node that is down does not lead first, and holds replicas only where it must', () => {
+test('a node that is down is never the preferred leader, and gets replicas only if necessary', () => {
   const nodes = [node(1), node(2, null, false), node(3)]
   for (const replicas of assignmentsOf(nodes, { count: 12, replicationFactor: 3 })) {
     assert.notEqual(replicas[0], 2)
@@ -66,7 +66,7 @@ test('a node that is down does not lead first, and holds replicas only where it 
   }
 })
 
-test('where too few nodes are up for all replicas, those that are hold as many as they can', () => {
+test('if too few nodes are up for all replicas, the nodes that are up get as many as possible', () => {
   const down = (id: number): PlacementNode => node(id, null, false)
   const upIn = (replicas: readonly number[], up: readonly number[]): number =>
     replicas.filter((id) => up.includes(id)).length
@@ -80,7 +80,7 @@ test('where too few nodes are up for all replicas, those that are hold as many a
   }
 })
 
-test('more replicas than nodes are refused with both numbers', () => {
+test('a replication factor above the node count is rejected, and the error gives both numbers', () => {
   const placed = place([node(1), node(2)], { from: 0, count: 1, replicationFactor: 3 })
   assert.ok(!placed.ok)
   assert.match(placed.error.errorMessage ?? '', /3 time.*2 nodes/)

@@ -1,4 +1,4 @@
-// Which nodes hold the replicas of new partitions, chosen by the controller or checked where a client chose.
+// Places the replicas of new partitions, and validates manual assignments.
 
 import { asNodeId, type NodeId } from '../base/brand.ts'
 import { type CommandResult, failed } from './commands.ts'
@@ -13,9 +13,9 @@ export type Placement =
 export interface PlacementNode {
   readonly nodeId: NodeId
   readonly rack: string | null
-  /** Nodes of one machine never hold replicas of the same partition. Null or absent: it has a machine of its own. */
+  /** Nodes on one machine never hold replicas of the same partition. Null or absent if the node has its own machine. */
   readonly machine?: string | null
-  /** Reachable for the controller: only such nodes lead first, and they are taken first where there is a choice. */
+  /** Whether the controller can reach the node. Such nodes are chosen as preferred leaders, and are favored for replicas. */
   readonly up: boolean
 }
 
@@ -47,9 +47,9 @@ export const machineCount = (nodes: readonly PlacementNode[]): number => new Set
 export const oddQuorumSize = (machines: number): number => (machines >= 5 ? 5 : machines >= 3 ? 3 : 1)
 
 /**
- * Spreads partitions over the nodes: leaders in turn, the other replicas shifted, so that a node's partitions are shared by all
- * others when it fails; no two replicas of a partition in one rack while there are racks enough (as Kafka's
- * StripedReplicaPlacer), and never on one machine. `from` tells how many partitions were placed before.
+ * Spreads partitions over the nodes, like Kafka's StripedReplicaPlacer. Leaders rotate and followers are shifted, so that all other
+ * nodes share the load of a failed node. Two replicas of a partition never share a machine, and share a rack only if there are too
+ * few racks. `from` is the number of partitions placed before.
  */
 export function place(
   nodes: readonly PlacementNode[],
@@ -68,7 +68,7 @@ export function place(
   const up = nodes.filter((node) => node.up)
   const leaders = interleaveRacks(up.length > 0 ? up : nodes)
   const pool = machineCount(up) >= replicationFactor ? leaders : interleaveRacks(nodes)
-  // Replicas depend on whose turn it is to lead and on how far the others are shifted: thousands of partitions have few combinations.
+  // The replicas depend only on the leader and the shift. There are few such combinations, so cache them.
   const others = Math.max(1, pool.length - 1)
   const chosen = new Map<number, readonly NodeId[]>()
   const assignments = Array.from({ length: count }, (_, i) => {
@@ -97,7 +97,7 @@ function replicasAfter(
     const racks = new Set(chosen.map(rackOf))
     const machines = new Set(chosen.map(machineOf))
     const left = ordered.filter((node) => !machines.has(machineOf(node)))
-    // Without a majority of its replicas up, and whole, the partition would not be led.
+    // Prefer nodes that are up, because the partition needs a majority of live, intact replicas to elect a leader.
     const up = left.filter((node) => node.up)
     const able = up.length > 0 ? up : left
     chosen.push(able.find((node) => !racks.has(rackOf(node))) ?? able[0]!)
@@ -105,7 +105,7 @@ function replicasAfter(
   return chosen.map(({ nodeId }) => nodeId)
 }
 
-/** One of each rack in turn, and within a rack one of each machine. */
+/** Orders nodes round-robin by rack, and within a rack by machine. */
 const interleaveRacks = (nodes: readonly PlacementNode[]): PlacementNode[] =>
   interleave(interleave(nodes, machineOf), ({ rack }) => rack)
 
@@ -115,7 +115,7 @@ function interleave(nodes: readonly PlacementNode[], keyOf: (node: PlacementNode
   return Array.from({ length: longest }, (_, i) => groups.flatMap((group) => group[i] ?? [])).flat()
 }
 
-/** Checks what a client chose. All partitions of a topic have the same number of replicas. */
+/** Validates a manual assignment. All partitions of a topic must have the same number of replicas. */
 export function checkAssignments(
   nodes: readonly PlacementNode[],
   chosen: readonly (readonly number[])[],

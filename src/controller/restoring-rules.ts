@@ -1,4 +1,4 @@
-// When a topic may say that it is being restored: what a restore writes must never get into a topic that others write to.
+// Validates the configs that mark a topic as being restored. A restore must never write to a topic that other clients write to.
 
 import type { TopicConfigName } from '../base/config/topic-configs.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
@@ -7,7 +7,7 @@ import { levelOf, type MetadataImage, type TopicImage } from './metadata/metadat
 
 const OF_CREATION: readonly TopicConfigName[] = ['chronik.restoring', 'chronik.restored.from']
 
-/** Undefined: nothing is against it. `before` undefined: the topic is new. */
+/** Returns why the configs are not allowed, or undefined if they are. `before` is undefined for a new topic. */
 export function restoringProblem(
   state: Pick<MetadataImage, 'features'>,
   topic: Pick<TopicImage, 'name' | 'isInternal'>,

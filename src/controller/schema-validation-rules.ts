@@ -1,10 +1,10 @@
-// When a topic may have the configs of schema id validation. An older node would ignore them, and accept any record.
+// Allows the schema id validation configs only from their feature level on. An older node would ignore them and accept any record.
 
 import { schemaValidationConfigs } from '../base/config/schema-registry-configs.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
 
-/** Undefined: the topic may have these configs. */
+/** Returns undefined if the topic may have these configs. */
 export function schemaValidationProblem(
   state: Pick<MetadataImage, 'features'>,
   configs: ReadonlyMap<string, string | null>,

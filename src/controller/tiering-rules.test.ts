@@ -1,4 +1,4 @@
-// Which topics can be tiered, and with which other configs: Kafka's rules, and what this cluster needs for it.
+// Tests which topics can be tiered and with which configs: Kafka's rules and this cluster's prerequisites.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -21,7 +21,7 @@ async function open(options: Parameters<typeof openController>[0] = WITH_STORE) 
     const given = Object.entries(configs).map(([key, value]) => ({ name: key, value }))
     return inText(await controller.createTopics([{ ...asked, configs: given }]))
   }
-  /** Null: the config is deleted. */
+  /** A null value deletes the config. */
   const alter = async (resourceName: string, changes: Configs): Promise<string> => {
     const configs = Object.entries(changes).map(([name, value]) => ({
       name,
@@ -36,14 +36,14 @@ async function open(options: Parameters<typeof openController>[0] = WITH_STORE) 
 
 const TIERED = { 'remote.storage.enable': 'true' }
 
-test('a topic is tiered from its creation on, or later', async () => {
+test('tiering can be enabled at creation or later', async () => {
   const { create, alter } = await open()
   assert.equal(await create('a', { ...TIERED, 'local.retention.ms': '1000' }), 'NONE')
   assert.equal(await create('b', { 'local.retention.bytes': '5' }), 'NONE')
   assert.equal(await alter('b', { 'remote.storage.enable': 'TRUE' }), 'NONE')
 })
 
-test('without a bucket, or before the level of it, the refusal says what to do', async () => {
+test('without a bucket, or below the feature level, the error says what to do', async () => {
   const without = await open({})
   assert.match(await without.create('a', TIERED), /^INVALID_CONFIG .*chronik\.object\.store/)
   assert.equal(await without.create('a', { 'remote.storage.enable': 'false' }), 'NONE')
@@ -52,7 +52,7 @@ test('without a bucket, or before the level of it, the refusal says what to do',
   assert.match(await early.create('a', TIERED), /^INVALID_CONFIG .*chronik cluster upgrade/)
 })
 
-test('compacted topics and those of the cluster itself are not tiered', async () => {
+test('compacted topics and internal topics cannot be tiered', async () => {
   const { create, alter } = await open()
   const compacted = { 'cleanup.policy': 'compact,delete' }
   assert.match(await create('a', { ...TIERED, ...compacted }), /^INVALID_CONFIG .*compacted/)
@@ -76,7 +76,7 @@ test('a tiered topic is not compacted when that becomes the default', async () =
   assert.deepEqual([policyOf('a'), policyOf('b')], [['delete'], ['compact', 'delete']])
 })
 
-test('no more stays on disk than is kept at all, whichever of the two changes', async () => {
+test('local retention cannot exceed total retention, whichever of the two changes', async () => {
   const { create, alter, controller } = await open()
   assert.equal(await create('a', { 'retention.ms': '1000', 'local.retention.ms': '2000' }), 'NONE')
   assert.match(await alter('a', TIERED), /^INVALID_CONFIG .*\(2000\) and retention.ms \(1000\)/)
@@ -103,7 +103,7 @@ test('no more stays on disk than is kept at all, whichever of the two changes', 
   assert.equal(inText(await controller.alterConfigs(resources('300'))), 'NONE')
 })
 
-test('tiering ends when somebody says that the bucket is emptied, and copying when nothing goes from disk', async () => {
+test('disabling tiering needs remote.log.delete.on.disable, and disabling copying needs full local retention', async () => {
   const { create, alter } = await open()
   assert.equal(await create('a', { ...TIERED, 'local.retention.ms': '5' }), 'NONE')
   assert.match(await alter('a', { 'remote.log.copy.disable': 'true' }), /must be equal/)
@@ -118,7 +118,7 @@ test('tiering ends when somebody says that the bucket is emptied, and copying wh
   assert.equal(await alter('a', TIERED), 'NONE')
 })
 
-test('a replica keeps what the topic says, and at most what is kept at all', () => {
+test("a replica uses the topic's local retention, capped at its total retention", () => {
   const of = (local: number, total: number): number =>
     localRetentionOf({
       'local.retention.ms': local,

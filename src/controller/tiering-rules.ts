@@ -1,4 +1,4 @@
-// Whether a topic may be tiered, or may be no longer.
+// Validates enabling and disabling tiered storage for a topic.
 
 import type { ConfigTexts } from '../base/config/resolve.ts'
 import { TIERING_CONFIGS, tieredProblem, untieredProblem } from '../base/config/tiered-topics.ts'
@@ -8,13 +8,13 @@ import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
 
 export interface TieringRules {
-  /** Old records have somewhere to go. */
+  /** Whether an object store is configured. */
   readonly hasObjectStore: boolean
-  /** What a topic that sets these has in force. */
+  /** Resolves the effective configs of a topic with the overrides `own`. */
   readonly inForce: (own: ConfigTexts) => TopicConfigs
 }
 
-/** No broker config gives a default for it. */
+/** Reads only the topic's overrides, because no broker config provides a default for `remote.storage.enable`. */
 export function isTiered(configs: ReadonlyMap<string, string | null>): boolean {
   const name = 'remote.storage.enable'
   const parsed = parseConfig(name, topicConfigs[name], configs.get(name) ?? 'false')
@@ -27,7 +27,7 @@ export interface ConfigsChange {
   readonly after: ReadonlyMap<string, string | null>
 }
 
-/** Undefined: nothing is against it. */
+/** Returns why the config change is not allowed, or undefined if it is. */
 export function tieringProblem(
   state: Pick<MetadataImage, 'features'>,
   { isInternal, before, after }: ConfigsChange,

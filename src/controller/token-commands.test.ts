@@ -20,7 +20,7 @@ function rig(configs: Readonly<Record<string, string>> = {}) {
   return { commands, create, raise }
 }
 
-test('no token is written before every node can read it', async () => {
+test('no token is written below its feature level', async () => {
   const { commands, create, raise } = rig()
   const refused = await commands.createToken(asked)
   assert.equal(errorName(refused.errorCode), 'UNSUPPORTED_VERSION')
@@ -30,7 +30,7 @@ test('no token is written before every node can read it', async () => {
   assert.equal(await create(), 'NONE')
 })
 
-test('tokens are bounded in number, in who may renew them, and in time', async () => {
+test('the number of tokens, their renewers and their lifetime are limited', async () => {
   const { commands, create, raise } = rig({
     'chronik.delegation.tokens.max': '2',
     'delegation.token.max.lifetime.ms': '9223372036854775807',

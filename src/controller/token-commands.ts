@@ -1,5 +1,4 @@
-// The commands that make delegation tokens, change how long they are good, and take them away, as Kafka's DelegationTokenControlManager
-// decides them.
+// Controller commands that create, renew and expire delegation tokens, following Kafka's DelegationTokenControlManager.
 
 import { LONG_MAX } from '../base/config/definition.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
@@ -30,7 +29,7 @@ const changeToken = json.object({
   id: json.string,
   by: principal,
   change: json.oneOf('renew', 'expire'),
-  /** From now. If negative, `renew` uses the default period, and `expire` takes effect at once. */
+  /** Relative to now. If negative, `renew` uses the default period, and `expire` takes effect immediately. */
   afterMs: json.number,
 })
 export type ChangeToken = json.Infer<typeof changeToken>
@@ -49,7 +48,7 @@ type TokenDecision = Decided<json.Infer<typeof tokenResult>>
 
 const LENGTH_MAX = 1000
 const RENEWERS_MAX = 100
-/** Every node holds every token in memory, and anybody who logs in may make some. */
+/** Limited because every node holds every token in memory, and any authenticated user can create tokens. */
 const RENEWERS_LENGTH_MAX = 4000
 
 const refused = (...why: Parameters<typeof failed>): TokenDecision => ({
@@ -62,7 +61,7 @@ const kept = (token: DelegationToken): TokenDecision => {
   return { changes: [{ type: 'delegationToken', id, token: fields }], response: { ...DONE, token } }
 }
 
-/** What takes these tokens away. */
+/** Returns the records that delete these tokens. */
 export const goneRecords = (tokens: Iterable<DelegationToken>): MetadataRecord[] =>
   Array.from(tokens, ({ id }) => ({ type: 'delegationToken', id, token: null }))
 

@@ -1,4 +1,4 @@
-// Takes delegation tokens away that nobody can log in with any more. The node that is the controller does it.
+// Periodically deletes expired delegation tokens. Only the active controller acts.
 
 import type { NodeId } from '../base/brand.ts'
 import { type Env, type Timer, TIMER_MS_MAX } from '../env/env.ts'
@@ -14,7 +14,7 @@ export class TokenExpiry {
   readonly #options: TokenExpiryOptions
   #timer: Timer | undefined
 
-  /** Looks until `close`. */
+  /** Polls until `close`. */
   constructor(options: TokenExpiryOptions) {
     this.#options = options
     this.#wait()
@@ -38,7 +38,7 @@ export class TokenExpiry {
     if (controller.controllerId !== nodeId) return
     const nowMs = env.clock.nowMs()
     const tokens = [...controller.image.delegationTokens.values()]
-    // What can't be done now is done at the next look.
+    // If the command fails, the next check retries.
     if (tokens.some(({ expiresMs }) => expiresMs <= nowMs)) void controller.dropExpiredTokens()
   }
 }

@@ -1,4 +1,4 @@
-// Which names a topic may have: Kafka's rules (org.apache.kafka.common.internals.Topic).
+// Validates topic names by Kafka's rules (org.apache.kafka.common.internals.Topic).
 
 const NAME_LENGTH_MAX = 249
 const LEGAL = /^[a-zA-Z0-9._-]+$/
@@ -16,7 +16,7 @@ export function topicNameProblem(name: string): string | undefined {
   return undefined
 }
 
-/** Metric names can't tell '.' from '_', so no two topics may differ in these alone. */
+/** Metric names do not distinguish '.' from '_', so two topic names must not differ only in these characters. */
 export function hasCollisionCharacters(name: string): boolean {
   return name.includes('.') || name.includes('_')
 }

@@ -1,5 +1,5 @@
-// Who is refused because a bound is reached hears it; so that the operator does, too, a line names the setting: the first time, and then
-// once an hour for as long as it goes on.
+// Logs a warning that names the config when a limit rejects a request, so that operators see it as well as clients. It logs the first
+// time, and then once an hour while rejections continue.
 
 import type { Env, LogFields } from './env.ts'
 import { QuietLog } from './quiet-log.ts'
@@ -13,7 +13,7 @@ export class BoundLog {
     this.#log = new QuietLog({ ...env, intervalMs: INTERVAL_MS })
   }
 
-  /** `what`: of the node's own words; what a client can choose would fill the log, and goes into `fields`. */
+  /** `what` must be fixed text. Client-controlled values belong in `fields`, because they could otherwise flood the log. */
   refused(what: string, setting: string, max: number, fields: LogFields = {}): void {
     this.#log.write('warn', setting, `${what} was refused: the limit is reached`, { setting, max, ...fields })
   }

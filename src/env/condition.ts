@@ -5,14 +5,14 @@ import type { Env } from './env.ts'
 export class Condition {
   #wakes = new Set<() => void>()
 
-  /** Everybody looks again. */
+  /** Makes every waiter recheck its predicate. */
   wake(): void {
     const wakes = this.#wakes
     this.#wakes = new Set()
     for (const wake of wakes) wake()
   }
 
-  /** Until it holds, or the time is over; without `env` it is never over. */
+  /** Waits until `holds` returns true or `withinMs` has passed. Without `env` there is no timeout. */
   async until(holds: () => boolean, withinMs = Infinity, env?: Pick<Env, 'timers'>): Promise<void> {
     let isOver = false
     const timer = env?.timers.after(withinMs, () => {

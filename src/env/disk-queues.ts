@@ -1,20 +1,20 @@
-// Where an operation of the disk waits for its turn, on the real disk and on the simulated one.
+// The queues that limit concurrent disk operations, shared by the real disk and the simulated one.
 
 import type { DiskLane } from './disk.ts'
 import { Limiter } from './limiter.ts'
 
-/** So many operations of one queue run at a time. Callers keep the commit lane to the same number. */
+/** How many operations of one queue run concurrently. Callers limit the commit lane to the same number. */
 export const QUEUE_WIDTH = 2
 /**
- * The queue of all that is neither a commit nor a read is so wide where there are threads for it. A place in it is free again only
- * in the next turn of the event loop, and a busy node has a few hundred turns a second.
+ * The concurrency of operations other than commits and reads, if there are enough threads. It is higher because a slot is freed only
+ * in the next event loop iteration, and a busy node runs only a few hundred of those per second.
  */
 export const WIDE_QUEUE_WIDTH = 8
 
 export interface QueueShares {
-  /** A read, which the system mostly answers from memory, does not wait for the writes and syncs of all other logs. */
+  /** True if reads have their own queue. They mostly hit the page cache, and should not wait for other logs' writes and fsyncs. */
   readonly readsApart: boolean
-  /** So many operations run at a time that are neither commits nor reads which are apart. */
+  /** The concurrency of all operations except commits and, with `readsApart`, reads. */
   readonly othersMax: number
 }
 
@@ -27,7 +27,7 @@ export class DiskQueues {
     this.#reads = readsApart ? new Limiter(QUEUE_WIDTH) : this.#others
   }
 
-  /** Undefined: the operation begins at once. */
+  /** The queue for an operation, or undefined if it starts immediately. */
   of(lane: DiskLane, operation: string): Limiter | undefined {
     if (lane === 'commit') return undefined
     return operation === 'read' ? this.#reads : this.#others

@@ -1,31 +1,28 @@
-// The disk port. A write is durable only after `sync` of its file returned, a created, renamed or removed name only after
-// `syncDirectory` of its directory returned. What was not synced may be lost, reordered or torn by a power cut, in any
-// combination; a killed process loses only what it had not handed over. Paths are absolute, with `/`.
+// The disk port. A write is durable only after `sync` on its file returns. A created, renamed or removed name is durable only after
+// `syncDirectory` on its directory returns. A power cut may lose, reorder or tear anything unsynced, in any combination. A killed
+// process loses only what it had not passed to the OS. Paths are absolute and use `/`.
 
 export interface Disk {
   /**
-   * `read`: must exist. `write`: must exist, for reading and writing. `create`: must not exist; reading and writing.
-   * `lane` says which queue the file's reads, writes and syncs use: `commit` never waits behind background work;
-   * few `background` operations run at a time on the node, in no promised order (`disk-queues.ts`). (Default `background`.)
+   * Opens a file. With `read` and `write` it must exist, and with `create` it must not. `write` and `create` also allow reading.
+   * `lane` selects the queue for the file's reads, writes and syncs. `commit` never waits behind background work. Only a few
+   * `background` operations (the default) run at a time on a node, in no guaranteed order (`disk-queues.ts`).
    */
   open(path: string, mode: OpenMode, options?: { readonly lane?: DiskLane }): Promise<DiskFile>
-  /** The names in a directory, sorted by code unit; fails with ENOENT if there is none. */
+  /** Lists a directory, sorted by UTF-16 code unit. Fails with ENOENT if it does not exist. */
   list(path: string): Promise<DirectoryEntry[]>
-  /** Undefined when there is nothing of that name. */
+  /** Returns undefined if the path does not exist. */
   stat(path: string): Promise<{ readonly kind: EntryKind; readonly bytes: number } | undefined>
-  /** When the file was last written, by the wall clock of then; undefined when there is nothing of that name. */
+  /** The file's modification time by the wall clock, or undefined if the path does not exist. */
   modifiedMs(path: string): Promise<number | undefined>
-  /**
-   * The inode number: a file keeps it through renames and restarts, and a copy of the file gets another. Undefined when there is nothing
-   * of that name.
-   */
+  /** The inode number, or undefined if the path does not exist. A file keeps it across renames and restarts, but a copy gets a new one. */
   fileId(path: string): Promise<number | undefined>
   /**
-   * Creates a directory and its missing parents; no error if it is there. Durable after `syncDirectory` of each parent. `isPrivate`: nobody
-   * but the user of this process may look into a new one, its parents aside.
+   * Creates a directory and its missing parents, and succeeds if it already exists. It is durable after `syncDirectory` on each
+   * parent. With `isPrivate`, a new directory (but not its parents) is accessible only to this process's user.
    */
   makeDirectory(path: string, options?: { readonly isPrivate?: boolean }): Promise<void>
-  /** Atomic; replaces a file at `to`. */
+  /** Renames atomically, replacing any file at `to`. */
   rename(from: string, to: string): Promise<void>
   unlink(path: string): Promise<void>
   /** The directory must be empty. */
@@ -33,11 +30,11 @@ export interface Disk {
   syncDirectory(path: string): Promise<void>
   /** Bytes that can still be written in the file system that holds `path`. */
   freeBytes(path: string): Promise<number>
-  /** Of that file system, free or not. */
+  /** The total size of the file system that holds `path`. */
   sizeBytes(path: string): Promise<number>
   /**
-   * Takes `path` (a file, created if missing) for this process alone until `release` or the death of the process, however
-   * it dies. Fails with `LOCKED`, naming the holder where known.
+   * Takes an exclusive lock on the file `path`, which is created if missing. The lock lasts until `release` or until the process dies
+   * for any reason. Fails with `LOCKED`, naming the holder if known.
    */
   lock(path: string): Promise<{ release(): Promise<void> }>
 }
@@ -51,19 +48,19 @@ export interface DirectoryEntry {
 }
 
 export interface DiskFile {
-  /** Fills `target` from `position`; returns the bytes read, fewer than asked only at the end of the file. */
+  /** Fills `target` from `position` and returns the number of bytes read. A read is short only at the end of the file. */
   read(target: Uint8Array, position: number): Promise<number>
   /**
-   * Writes the chunks one after the other from `position`, all of them or fails (then any part may have been written).
-   * The caller must not change the chunks until it returns. Extends the file where needed.
+   * Writes all chunks consecutively from `position`, extending the file if needed. After a failure, any part may have been written.
+   * The caller must not modify the chunks until it returns.
    */
   write(chunks: readonly Uint8Array[], position: number): Promise<void>
   /**
-   * As `write`, and these bytes are durable when it returns, with the size that reading them needs. Of earlier writes it says
-   * nothing. Meant for files of the `commit` lane, where it is one trip to the disk.
+   * Like `write`, but these bytes and the file size needed to read them are durable when it returns. Earlier writes may not be.
+   * Intended for the `commit` lane, where it takes a single disk round trip.
    */
   writeDurably(chunks: readonly Uint8Array[], position: number): Promise<void>
-  /** fdatasync: every write that returned before the call is durable when it returns, and the size that reads need. */
+  /** fdatasync: makes durable every write that returned before this call, and the file size needed to read them. */
   sync(): Promise<void>
   truncate(bytes: number): Promise<void>
   size(): Promise<number>
@@ -82,7 +79,7 @@ export type DiskErrorCode =
   | 'LOCKED'
   | 'OTHER'
 
-/** The only error that a disk operation fails with, but for calls on a dead incarnation in the simulator. */
+/** The only error type of disk operations, except for calls from a killed process in the simulator. */
 export class DiskError extends Error {
   override readonly name = 'DiskError'
   readonly code: DiskErrorCode

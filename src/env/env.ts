@@ -1,6 +1,6 @@
-// The world as ports. Everything outside `env/node` gets its clock, timers, randomness, disk and network from here, so
-// that the same code runs in the simulator. `env/node` is the real world, `env/sim` the simulated one; one contract suite
-// (`env/contract`) passes on both.
+// The environment as ports. Everything outside `env/node` gets its clock, timers, randomness, disk and network from here, so that the
+// same code runs in the simulator. `env/node` is the real implementation and `env/sim` the simulated one. Both pass the contract
+// tests in `env/contract`.
 
 import type { Disk } from './disk.ts'
 import type { Network } from './network.ts'
@@ -20,17 +20,17 @@ export interface Env {
 }
 
 export interface Clock {
-  /** Wall clock, milliseconds since 1970 (an integer). May jump. For record timestamps and retention only. */
+  /** Wall-clock Unix time in whole milliseconds. It may jump, so use it only for record timestamps and retention. */
   nowMs(): number
-  /** Milliseconds since an arbitrary origin, with a fraction. Never goes back. For every interval. */
+  /** Fractional milliseconds since an arbitrary origin. It never decreases, so use it for all intervals. */
   monotonicMs(): number
 }
 
-/** The longest delay of one of Node's own timers. `Timers` chains them for a longer one. */
+/** The longest delay that a Node.js timer supports. `Timers` chains several for longer delays. */
 export const TIMER_MS_MAX = 2 ** 31 - 1
 
 export interface Timers {
-  /** Calls `callback` once, not before `delayMs` have passed. Any delay from 0 on is allowed: it may come from a 64-bit config. */
+  /** Calls `callback` once, after at least `delayMs`. Any non-negative delay is allowed, because it may come from a 64-bit config. */
   after(delayMs: number, callback: () => void): Timer
   /** Calls `callback` in a later turn of the event loop, after the I/O events already waiting (as setImmediate). */
   soon(callback: () => void): Timer
@@ -52,7 +52,7 @@ export interface Random {
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error'
 export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>
 
-/** One line per event worth knowing, none per request. */
+/** A structured logger. Log one line per notable event, and never one per request. */
 export interface Logger {
   debug(message: string, fields?: LogFields): void
   info(message: string, fields?: LogFields): void
@@ -64,8 +64,8 @@ export interface Logger {
 
 export interface Host {
   /**
-   * Ends this process at once, without cleaning up, as after a failed fsync: nothing more is written, sent or
-   * acknowledged. In the simulator it ends the incarnation.
+   * Exits the process immediately without cleanup, for example after a failed fsync. Nothing more is written, sent or acknowledged.
+   * In the simulator it kills the simulated process.
    */
   fatal(message: string, cause?: unknown): never
   /**
@@ -73,15 +73,15 @@ export interface Host {
    * still meanwhile, so a seed still decides the order of events.
    */
   compute<T>(work: () => Promise<T>): Promise<T>
-  /** Resident memory of this process, bytes. */
+  /** The resident memory of this process in bytes. */
   memoryBytes(): number
-  /** Processor time that this process has used, in all its threads. */
+  /** The CPU time that this process has used, over all threads. */
   cpuSeconds(): number
-  /** Files and sockets that this process has open, and how many it may have; undefined where the system does not tell. */
+  /** The number of open file descriptors and their limit, or undefined if the OS does not report them. */
   descriptors(): Promise<{ readonly open: number; readonly max: number } | undefined>
   /**
-   * Tells, several times a second, how late the event loop came to something that was due: how long a client's bytes may lie
-   * there before anybody looks. Until the returned function is called.
+   * Reports the event loop lag several times per second, which is how long a client's bytes may wait before they are read. Returns a
+   * function that stops the reports.
    */
   watchLoop(late: (seconds: number) => void): () => void
 }

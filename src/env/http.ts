@@ -1,13 +1,13 @@
-// The HTTP port: a listener that takes small requests whole and answers them whole or piece by piece. For health checks and
-// operators; clients of the log speak the Kafka protocol over the network port.
+// The HTTP server port. It buffers small requests and sends complete or streamed responses. It serves health checks and operators,
+// while Kafka clients use the network port.
 
 import type { NetAddress, NetListener } from './network.ts'
 import type { ListenTls } from './tls.ts'
 
 export interface Http {
   /**
-   * Starts answering on `host:port`; port 0 takes a free one. Fails with NetError as `Network.listen` does. `answer` does
-   * not throw. `tls`: callers may also speak HTTPS; how a connection begins tells which of the two it is.
+   * Listens on `host:port`, where port 0 picks a free port. Fails with `NetError` like `Network.listen`. `answer` must not throw.
+   * With `tls`, the port accepts both HTTP and HTTPS and tells them apart by a connection's first bytes.
    */
   listen(address: NetAddress, answer: AnswerHttp, options?: HttpListenOptions): Promise<NetListener>
 }
@@ -28,23 +28,23 @@ export type AnswerHttp = (request: HttpRequest) => HttpResponse | Promise<HttpRe
 
 export interface HttpRequest {
   readonly method: string
-  /** Without the query; as sent, not decoded. */
+  /** The raw path, not decoded and without the query string. */
   readonly path: string
-  /** What follows the question mark; '' without one. */
+  /** The query string without the `?`, or '' if there is none. */
   readonly query: string
-  /** By lower-case name. */
+  /** Keyed by lower-case header name. */
   readonly headers: Readonly<Record<string, string | undefined>>
-  /** At most HTTP_BODY_BYTES_MAX bytes of UTF-8, or what LargeBodies allows; a longer one is refused before anybody is asked. */
+  /** At most HTTP_BODY_BYTES_MAX bytes of UTF-8, or what `LargeBodies` allows. A longer body is rejected before the handler is called. */
   readonly body: string
-  /** The address of the caller, of the last proxy where there is one. */
+  /** The peer's address, which is that of the last proxy if there is one. */
   readonly remoteHost: string
-  /** It came over HTTPS. */
+  /** True if the request came over HTTPS. */
   readonly encrypted?: boolean
-  /** That the caller showed, in DER: an authority vouches for it. */
+  /** The client's certificate in DER form, verified against a trusted CA. */
   readonly certificate?: Uint8Array | undefined
   /**
-   * It came on one of the few connections that are taken beyond HTTP_CONNECTIONS_MAX, and which end with their answer: only what can't
-   * wait should be answered, so that a probe does not take the node for dead since others keep connections.
+   * True if the request came on one of the few overflow connections beyond HTTP_CONNECTIONS_MAX, which close after one response.
+   * Serve only urgent requests on them. They keep health probes working while other clients hold all connections.
    */
   readonly crowded?: boolean
 }
@@ -53,14 +53,14 @@ export interface HttpResponse {
   readonly status: number
   readonly contentType: string
   /**
-   * Pieces are sent as they come, the next one asked for when the caller has taken enough of those before. When the caller
-   * goes away, none is asked for any more; one that fails ends the connection, so that nobody takes a part for the whole.
+   * An iterable body is streamed with backpressure, and iteration stops if the client disconnects. If the iterator throws, the
+   * connection is closed so that the client cannot mistake a partial body for a complete one.
    */
   readonly body: string | Uint8Array | AsyncIterable<string>
   readonly headers?: Readonly<Record<string, string>>
 }
 
-/** A short answer. */
+/** A response with a short text body. */
 export interface TextResponse extends HttpResponse {
   readonly body: string
 }

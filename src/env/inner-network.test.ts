@@ -1,4 +1,4 @@
-// Connections within a process do what all connections do.
+// Runs the network contract tests against in-process connections.
 
 import { networkContract } from './contract/network-contract.ts'
 import { InnerNetwork } from './inner-network.ts'

@@ -1,4 +1,4 @@
-// A network inside one process: connections without sockets, for a node that is a client of itself. Nobody else can reach it.
+// An in-process network without sockets, for a node that acts as its own client. It is unreachable from outside.
 
 import { assert } from '../base/assert.ts'
 import type { Timers } from './env.ts'
@@ -13,7 +13,7 @@ import {
 
 const HIGH_MARK_BYTES = 1 << 20
 const LOW_MARK_BYTES = 256 << 10
-/** How long an ended connection may wait for a peer that takes nothing. */
+/** How long a closing connection waits for a peer that is not reading. */
 const LINGER_MS = 1_000
 
 export class InnerNetwork implements Network {
@@ -62,7 +62,7 @@ export class InnerNetwork implements Network {
   }
 }
 
-/** Two ends: what is written to one comes out of the other. */
+/** Creates two connected ends: bytes written to one are received by the other. */
 function pair(timers: Timers, near: NetAddress, far: NetAddress): readonly [Connection, Connection] {
   const ends = [new InnerConnection(timers, near, far), new InnerConnection(timers, far, near)] as const
   ends[0].join(ends[1])
@@ -81,13 +81,13 @@ class InnerConnection implements Connection {
   readonly #timers: Timers
   #peer: InnerConnection | undefined
   #handlers: ConnectionHandlers | undefined
-  /** For the peer, which has not taken it. */
+  /** Writes that the peer has not read yet. */
   #queue: Written[] = []
   #pendingBytes = 0
   #pumping = false
   #wantsDrain = false
   #paused = false
-  /** Nothing more is written, and what arrives is dropped. */
+  /** True once closing has begun: further writes are ignored and incoming data is dropped. */
   #ending = false
   #closed = false
   #told = false
@@ -138,7 +138,7 @@ class InnerConnection implements Connection {
     if (this.#ending || this.#closed) return
     this.#ending = true
     this.#pumpSoon()
-    // What the peer still sends is taken and dropped.
+    // Drain and discard whatever the peer still sends.
     this.#other.#pumpSoon()
     this.#linger(-1)
   }
@@ -172,7 +172,7 @@ class InnerConnection implements Connection {
       const next = this.#queue.shift()
       if (next === undefined) break
       this.#pendingBytes -= next.bytes
-      // A copy: the writer may use its memory again, and the reader may keep what it got.
+      // Deliver a copy, because the writer may reuse its memory and the reader may keep the chunk.
       if (!peer.#ending && next.bytes > 0) peer.#handlers?.onData(Buffer.concat(next.chunks))
       next.onTaken?.()
     }
@@ -198,7 +198,7 @@ class InnerConnection implements Connection {
     this.#pendingBytes = 0
   }
 
-  /** Of both sides. */
+  /** Closes both sides. */
   #end(): void {
     for (const side of [this.#other, this]) {
       if (side.#closed) continue

@@ -1,5 +1,5 @@
-// Bounds how many operations run at once; the rest wait in order. Keeps background disk work from filling the thread
-// pool, where a journal commit would queue behind it.
+// Limits how many operations run concurrently, and queues the rest in order. It keeps background disk work from filling the thread
+// pool, where it would delay journal commits.
 
 import { assert } from '../base/assert.ts'
 
@@ -13,7 +13,7 @@ export class Limiter {
     this.#max = max
   }
 
-  /** `start` begins one operation and calls `release` exactly once when it has ended. */
+  /** Calls `start` when a slot is free. The operation must call `release` exactly once when it ends. */
   run(start: () => void): void {
     if (this.#running < this.#max) {
       this.#running += 1

@@ -1,4 +1,4 @@
-// The form of a log line for people, shared by the real logger and the simulated one.
+// The human-readable log line format, shared by the real logger and the simulated one.
 
 import { visibleText } from '../base/visible-text.ts'
 import type { LogFields, LogLevel } from './env.ts'

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { Measured } from './measured.ts'
 import { Simulation } from './sim/simulation.ts'
 
-test('what takes too long is taken as it was, and asked for once', async () => {
+test('a slow measurement leaves the old value in place and is not started twice', async () => {
   const simulation = new Simulation(1)
   const { timers } = simulation.host('a').boot()
   const asked: PromiseWithResolvers<number>[] = []

@@ -1,5 +1,5 @@
-// A value that takes a while to find out, and perhaps for ever where a disk or another node hangs: whoever wants it asks for a
-// new one, waits a moment, and takes what is known then.
+// A cached value that is slow to measure, or may hang on a disk or another node. Callers request a refresh, wait briefly, and then
+// use the latest known value.
 
 import type { Timers } from './env.ts'
 
@@ -11,18 +11,18 @@ export class Measured<Value> {
   #value: Value | undefined
   #measuring: Promise<void> | undefined
 
-  /** Where `measure` fails, the value is not known. */
+  /** If `measure` fails, the value becomes undefined. */
   constructor(timers: Timers, measure: () => Promise<Value>) {
     this.#timers = timers
     this.#measure = measure
   }
 
-  /** Undefined: not known. */
+  /** The latest value, or undefined if it is unknown. */
   get value(): Value | undefined {
     return this.#value
   }
 
-  /** Resolves when the value is new, or when that takes too long. */
+  /** Resolves when the value has been refreshed, or after a short timeout. */
   refresh(): Promise<void> {
     const measuring = (this.#measuring ??= this.#run())
     return new Promise((resolve) => {
@@ -38,7 +38,7 @@ export class Measured<Value> {
     try {
       this.#value = await this.#measure()
     } catch {
-      // Why is known where it matters; here a value is missing.
+      // The cause is reported elsewhere, so only mark the value as unknown.
       this.#value = undefined
     }
     this.#measuring = undefined

@@ -1,38 +1,38 @@
-// The network port: TCP byte streams, encrypted where both sides say so.
+// The network port: TCP byte streams with optional TLS.
 
 import type { ConnectTls, ListenTls, SharedKey, TlsTrust } from './tls.ts'
 
 export interface Network {
   /**
-   * Starts accepting on `host:port`; port 0 takes a free one. Fails with `EADDRINUSE`, `EADDRNOTAVAIL`, `EACCES`, and where the
-   * certificate or its key can't be used. With `tls`, a connection is told once it is encrypted and the client's certificate checked. With
-   * `sharedKey`, it is told once it is encrypted or its first byte is in the clear: whoever connects speaks first.
+   * Listens on `host:port`, where port 0 picks a free port. Fails with `EADDRINUSE`, `EADDRNOTAVAIL` or `EACCES`, or if the
+   * certificate or key is unusable. With `tls`, `onConnection` is called after the handshake and the client certificate check. With
+   * `sharedKey`, it is called after the handshake or the first plaintext byte, so the client must send first.
    */
   listen(
     address: NetAddress,
     onConnection: (connection: Connection) => void,
     options?: ListenOptions,
   ): Promise<NetListener>
-  /** Fails with `ECONNREFUSED`, `ETIMEDOUT`, `ENOTFOUND` and so on, and where the other side is not who it should be. */
+  /** Fails with `ECONNREFUSED`, `ETIMEDOUT`, `ENOTFOUND` and so on, or if the server's identity cannot be verified. */
   connect(address: NetAddress, options?: ConnectOptions): Promise<Connection>
 }
 
-/** One of them, or neither: then nothing is encrypted. */
+/** Set at most one of these. Without either, connections are plaintext. */
 export interface ListenOptions {
   readonly tls?: ListenTls
   readonly sharedKey?: SharedKey
 }
 
 export interface ConnectOptions {
-  /** Until the other side has answered. */
+  /** How long to wait for the server to accept the connection. */
   readonly timeoutMs?: number
-  /** Absent, as `sharedKey` is: bytes go as they are. */
+  /** Without `tls` or `sharedKey`, the connection is plaintext. */
   readonly tls?: ConnectTls
-  /** The other side must know it as well. Fails with the code OTHER_KEY where it has another, NO_ENCRYPTION where it seems to have none. */
+  /** Encrypts with a pre-shared key. Fails with OTHER_KEY if the server has a different key, or NO_ENCRYPTION if it seems to have none. */
   readonly sharedKey?: Uint8Array
 }
 
-/** Of a NetError, where a key is shared. */
+/** The `NetError` code for a peer with a different pre-shared key. */
 export const OTHER_KEY = 'EKEYREJECTED'
 export const NO_ENCRYPTION = 'EPROTONOSUPPORT'
 
@@ -43,57 +43,57 @@ export interface NetAddress {
 }
 
 export interface NetListener {
-  /** With the port that was taken. */
+  /** The bound address, including the port that was actually assigned. */
   readonly address: NetAddress
   /**
-   * Connections from now on use these certificates; open ones go on as they are. Throws NetError where they can't be used, and then those
-   * before stay. Only for a listener that was given some.
+   * Replaces the certificates for new connections, and leaves open ones unchanged. Throws `NetError` and keeps the old certificates
+   * if the new ones are unusable. Only TLS listeners have this method.
    */
   renew?(trust: TlsTrust): void
-  /** Stops accepting; open connections stay. */
+  /** Stops accepting connections. Open connections are not affected. */
   close(): Promise<void>
 }
 
 export interface ConnectionHandlers {
-  /** The bytes are the callee's to keep. Never called while paused or after `onClose`. */
+  /** The handler may keep `chunk`. Never called while paused or after `onClose`. */
   onData(chunk: Uint8Array): void
   /**
-   * Names the memory in which the next bytes belong, where it has room for `bytesMin` or more. The connection may put them there, and
-   * the next chunk is then a view of its beginning. Until that chunk has come, the callee must neither use nor free the memory, also
-   * after the connection's end.
+   * Supplies a buffer of at least `bytesMin` bytes for the next read, or undefined if there is none. If the connection uses it, the
+   * next chunk is a view of its start. Until that chunk arrives, the handler must not use or free the buffer, even after the
+   * connection closes.
    */
   room?(bytesMin: number): Uint8Array | undefined
   /**
-   * Called once: the peer ended or reset, the connection failed, or `close`/`destroy` finished. `error`: it was not clean. A clean end
-   * comes after all data. `unread`: bytes that had been received during a pause when the connection failed.
+   * Called once, when the peer closed or reset the connection, it failed, or `close` or `destroy` finished. A clean close comes after
+   * all data, and otherwise `error` is set. `unread` holds bytes that had arrived during a pause when the connection failed.
    */
   onClose(error?: NetError, unread?: Uint8Array): void
-  /** Called when the bytes not yet handed to the system have fallen below the low mark after `write` returned false. */
+  /** Called after `write` returned false, once the queued bytes have dropped below the low-water mark. */
   onDrain?(): void
 }
 
 export interface Connection {
   readonly remote: NetAddress
   readonly local: NetAddress
-  /** In DER, checked; undefined: the other side showed none, or nothing is encrypted. */
+  /** The peer's verified certificate in DER form. Undefined if it presented none or the connection is plaintext. */
   readonly peerCertificate?: Uint8Array | undefined
-  /** By a key that both sides share. */
+  /** True if the connection is encrypted with the pre-shared key. */
   readonly hasSharedKey?: boolean
-  /** Must be called once, in the turn in which the connection was obtained; data is not read before it. */
+  /** Must be called once, in the event loop turn in which the connection was obtained. No data is read before that. */
   start(handlers: ConnectionHandlers): void
   /**
-   * Queues bytes, in order; the caller must not change them until `onTaken` is called, once the system has them all (never if the
-   * connection ends before). False: over the high mark, wait for `onDrain`.
+   * Queues bytes in order. The caller must not modify them until `onTaken` is called, which happens once the OS has them all (never,
+   * if the connection closes first). Returns false above the high-water mark, and the caller should then wait for `onDrain`.
    */
   write(chunks: readonly Uint8Array[], onTaken?: () => void): boolean
-  /** Bytes queued and not yet handed to the system. */
+  /** The number of queued bytes not yet passed to the OS. */
   readonly pendingBytes: number
-  /** Stops and resumes reading, so that TCP slows the sender. */
+  /** Stops reading until `resume`, so that TCP flow control slows the sender. */
   pause(): void
   resume(): void
-  /** Sends what is queued, then ends. */
+  /** Sends the queued bytes, then closes the connection. */
   close(): void
-  /** Ends at once; what is queued is dropped. */
+  /** Closes the connection immediately and drops the queued bytes. */
   destroy(): void
 }
 

@@ -1,50 +1,50 @@
-// The outgoing HTTP port: requests to an address that the operator named, such as one that tells the keys of tokens, or a store of objects.
+// The outgoing HTTP port: requests to operator-configured URLs, such as a JWKS endpoint or an object store.
 
 export interface OutgoingHttp {
   /**
-   * Sends one request and resolves with the whole answer, whatever its status: nobody follows where it points to. Fails with NetError:
-   * `ETIMEDOUT` where that takes too long, `EMSGSIZE` where the answer is too long, `ECONNRESET` where it ends before its length, and as
-   * `Network.connect` does; and with what the body fails with.
+   * Sends one request and resolves with the complete response, whatever its status. Redirects are not followed. Fails with the
+   * request body's own error, or with `NetError`: `ETIMEDOUT`, `EMSGSIZE` if the response is too large, `ECONNRESET` if it is
+   * truncated, or any code of `Network.connect`.
    */
   send(request: OutgoingRequest): Promise<OutgoingAnswer>
 }
 
 export interface OutgoingRequest {
-  /** With `http:` or `https:`. */
+  /** An `http:` or `https:` URL. */
   readonly url: string
-  /** GET where absent. */
+  /** Default: GET. */
   readonly method?: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'DELETE'
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: string | OutgoingBody
-  /** Until the last byte of the answer is here. */
+  /** The timeout until the last byte of the response has arrived. */
   readonly timeoutMs: number
-  /** `timeoutMs` is only how long the other side may neither take nor send a byte: for what takes as long as it has bytes. */
+  /** If true, `timeoutMs` is an idle timeout that restarts whenever bytes are sent or received. Use it for large transfers. */
   readonly timesPauses?: boolean
-  /** Of the answer's body. */
+  /** The size limit of the response body. */
   readonly bytesMax: number
   /**
    * For a request with a Range header, which a server may ignore. Of a response with status 200 and no Content-Range, only these bytes
    * (`to` is exclusive) are kept and count towards `bytesMax`; what follows them is not read.
    */
   readonly rangeOfWhole?: { readonly from: number; readonly to: number }
-  /** In PEM: whose certificate the other side must show over `https:`; absent: one of the well-known authorities'. */
+  /** The PEM CA certificates that verify the server over `https:`. Default: the well-known public CAs. */
   readonly authorities?: Uint8Array
-  /** Go through the proxy that `HTTPS_PROXY` or `HTTP_PROXY` names, unless `NO_PROXY` exempts the host. Absent: these are ignored. */
+  /** If true, use the proxy in `HTTPS_PROXY` or `HTTP_PROXY`, unless `NO_PROXY` exempts the host. Otherwise these are ignored. */
   readonly usesProxy?: boolean
-  /** The connection is kept for some seconds, for the next request to the same address; there are some of them at most. */
+  /** If true, the connection stays open for a few seconds in a bounded pool, for the next request to the same address. */
   readonly keepsConnection?: boolean
 }
 
-/** One that is too large to be in memory. */
+/** A streamed request body, for data that is too large to hold in memory. */
 export interface OutgoingBody {
   readonly bytes: number
-  /** Exactly so many. The next piece is asked for when those before are on their way; none, once there is an answer. */
+  /** Must yield exactly `bytes` bytes. Pieces are pulled with backpressure, and none is pulled once a response has arrived. */
   pieces(): AsyncIterable<Uint8Array>
 }
 
 export interface OutgoingAnswer {
   readonly status: number
-  /** By lower-case name. */
+  /** Keyed by lower-case header name. */
   readonly headers: Readonly<Record<string, string | undefined>>
   readonly body: Uint8Array
 }

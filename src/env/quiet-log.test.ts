@@ -11,7 +11,7 @@ function rig(intervalMs: number) {
   return { lines, pass, quiet: new QuietLog({ clock, log, intervalMs }) }
 }
 
-test('a cause is logged once an interval, with the count of those left out', async () => {
+test('a cause is logged once per interval, with the number of suppressed lines', async () => {
   const { lines, pass, quiet } = rig(60_000)
   for (let second = 0; second < 130; second++) {
     quiet.write('warn', 'one', 'it happened', {})
@@ -23,7 +23,7 @@ test('a cause is logged once an interval, with the count of those left out', asy
   assert.match(lines[3] ?? '', /it happened suppressed=59/)
 })
 
-test('a cause that was gone is news when it comes back', async () => {
+test('a cause that was cleared is logged immediately when it returns', async () => {
   const { lines, pass, quiet } = rig(1_000)
   quiet.write('info', 'one', 'it happened', {})
   quiet.write('info', 'one', 'it happened', {})
@@ -35,7 +35,7 @@ test('a cause that was gone is news when it comes back', async () => {
   await pass(1_000)
 })
 
-test('a warning is a cause by its text, whatever its fields', async () => {
+test('warnings with the same text are one cause, whatever their fields', async () => {
   const { lines, pass, quiet } = rig(1_000)
   for (const host of ['a', 'b', 'c']) quiet.warn('refused', { host })
   quiet.warn('closed', {})

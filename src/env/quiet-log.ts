@@ -1,5 +1,5 @@
-// Lines that repeat as long as their cause lasts, or that a stranger can provoke, must not fill the disk: at most one line for
-// each cause and interval, with the count of those left out.
+// A rate-limited log for lines that repeat while their cause lasts, or that an unauthenticated client can trigger, so that they
+// cannot fill the disk. It writes at most one line per cause and interval, with the number of suppressed lines.
 
 import type { Clock, LogFields, Logger } from './env.ts'
 
@@ -22,7 +22,7 @@ export class QuietLog {
     this.#options = options
   }
 
-  /** There must be few causes: what a stranger can choose freely goes into `fields`. */
+  /** `cause` must come from a small fixed set. Client-controlled values belong in `fields`. */
   write(level: 'info' | 'warn', cause: string, message: string, fields: LogFields): void {
     const { clock, log, intervalMs } = this.#options
     const nowMs = clock.monotonicMs()
@@ -36,12 +36,12 @@ export class QuietLog {
     log[level](message, suppressed === 0 ? fields : { ...fields, suppressed })
   }
 
-  /** A warning whose text is its cause: a fixed text; what varies goes into `fields`. */
+  /** Logs a warning that uses `message` as its cause. The message must be fixed text, with variable parts in `fields`. */
   warn(message: string, fields: LogFields): void {
     this.write('warn', message, message, fields)
   }
 
-  /** The cause is gone: when it comes back, that is news. */
+  /** Marks the cause as cleared, so that its next occurrence is logged immediately. */
   forget(cause: string): void {
     this.#causes.delete(cause)
   }

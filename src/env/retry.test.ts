@@ -166,7 +166,7 @@ test('poll returns the first wanted result or else the last, and ends at an erro
   )
 })
 
-test('a loop tells before the wait whether another attempt will follow', async () => {
+test('a loop reports before the wait whether another attempt will follow', async () => {
   const time = new FakeClock()
   const loop = new RetryLoop(time, { delay: 10, timeoutMs: 10 })
   assert.equal(loop.isExhausted, false)

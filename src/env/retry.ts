@@ -37,7 +37,7 @@ export async function raceTimeout<T>(timers: Delays, work: Promise<T>, timeoutMs
   }
 }
 
-/** A time limit on the monotonic clock. One that is restarted at each progress limits the time without progress. */
+/** A time limit on the monotonic clock. Restarting it on every progress turns it into an idle timeout. */
 export class Deadline {
   readonly #clock: MonotonicClock
   readonly #timeoutMs: number
@@ -91,7 +91,7 @@ export interface RetryPolicy {
   readonly delay: number | BackoffPolicy | ((failures: number) => number)
   /** An attempt that fails after this time is the last. `RetryLoop.deadline` can restart it. Default: no limit. */
   readonly timeoutMs?: number
-  /** From the first failure on, a slow first attempt is still retried. Default: from the start. */
+  /** When the timeout starts. With `first-failure`, even a slow first attempt is retried. Default: `start`. */
   readonly timeoutFrom?: 'start' | 'first-failure'
   /** Includes the first attempt. Default: no limit. */
   readonly attemptsMax?: number
@@ -124,7 +124,7 @@ export class RetryLoop {
     return !this.#isTimeoutPending && this.deadline.isExpired
   }
 
-  /** Call it when an attempt has failed. Waits until the next one is due; false means that there is none. */
+  /** Call this after a failed attempt. It waits until the next one is due, and returns false if there is none. */
   async again(): Promise<boolean> {
     if (this.isExhausted) return false
     if (this.#isTimeoutPending) this.deadline.restart()

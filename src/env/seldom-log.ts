@@ -1,5 +1,5 @@
-// Audit records that clients can provoke at will, with names of their choice. Within an interval, an event is logged at its 1st, 10th,
-// 100th, … occurrence, and only a bounded number of different events is logged at all.
+// A sampled log for audit events that clients can trigger at will, with names of their choice. Within an interval, an event is logged
+// at its 1st, 10th, 100th, … occurrence, and the number of distinct events is bounded.
 
 import type { Clock, LogFields, Logger } from './env.ts'
 
@@ -11,14 +11,14 @@ export class SeldomLog {
   /** How often each event has occurred in this interval. */
   readonly #occurrences = new Map<string, number>()
   #sinceMs = -Infinity
-  /** Events beyond DIFFERENT_MAX, since the last line that reported them. */
+  /** The number of events dropped because of DIFFERENT_MAX since the last line that reported that count. */
   #untold = 0
 
   constructor(env: { readonly clock: Clock; readonly log: Logger }) {
     this.#env = env
   }
 
-  /** `key`: equal for repetitions of one event. */
+  /** `key` must be the same for repetitions of one event. */
   write(level: 'info' | 'warn', key: string, message: string, fields: LogFields): void {
     const nowMs = this.#env.clock.monotonicMs()
     if (nowMs - this.#sinceMs >= INTERVAL_MS) {

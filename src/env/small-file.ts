@@ -1,10 +1,10 @@
-// Files that are read whole: certificates and the like.
+// Reads small files, such as certificates, completely into memory.
 
 import { type Disk, DiskError } from './disk.ts'
 
 const BYTES_MAX = 1024 * 1024
 
-/** Fails with DiskError, also where the file is too large to be what it should. */
+/** Fails with `DiskError` if the file can't be read or exceeds the size limit. */
 export async function readSmallFile(path: string, disk: Disk): Promise<Uint8Array> {
   const file = await disk.open(path, 'read')
   try {

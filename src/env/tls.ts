@@ -1,59 +1,55 @@
-// What the network port needs to encrypt a connection, and to know who is at its other end. All certificates and keys are given as bytes in
-// PEM: who reads them, and when they are read again, is no affair of the port.
+// The TLS options of the network port. All certificates and keys are PEM bytes. Reading and reloading their files is the caller's job.
 
 import type { NetError } from './network.ts'
 
-/** Who this side is. */
+/** The certificate chain and private key that this side presents. */
 export interface TlsIdentity {
-  /** Its own certificate first, then those that lead to an authority. */
+  /** The certificate chain: this side's own certificate first, then the intermediates up to a CA. */
   readonly certificates: Uint8Array
   readonly key: Uint8Array
 }
 
-/** Absent in the options below: both. */
+/** A TLS version. Options without a `versions` list allow both. */
 export type TlsVersion = 'TLSv1.2' | 'TLSv1.3'
 
-/** How a listener shows and checks certificates; a new one may be given while it listens. */
+/** A listener's identity and trusted CAs. They can be replaced while it listens. */
 export interface TlsTrust {
   readonly identity: TlsIdentity
-  /** Whose certificates clients may show; absent: those of the well-known authorities. */
+  /** The CAs that client certificates must chain to. Default: the well-known public CAs. */
   readonly authorities?: Uint8Array
 }
 
 export interface ListenTls extends TlsTrust {
   /**
-   * Whether clients are asked for a certificate: never (absent), or so that one without is taken as well (`requested`) or not
-   * (`required`). One that no authority vouches for ends the connection either way.
+   * Whether a client certificate is optional (`requested`) or mandatory (`required`). If absent, none is requested. An untrusted
+   * certificate closes the connection in both modes.
    */
   readonly clientCertificates?: 'requested' | 'required'
   readonly versions?: readonly TlsVersion[]
-  /**
-   * Told of each connection that came to nothing, so that it can be logged; `host` is where it came from. Who only looked whether anybody
-   * listens, and left, is not told of.
-   */
+  /** Called with the client's host for each failed handshake, for logging. Port probes that just disconnect are not reported. */
   readonly onRefused?: (host: string, reason: string) => void
 }
 
 export interface ConnectTls {
-  /** Whose certificate the other side must show; absent: one of the well-known authorities'. */
+  /** The CAs that the server's certificate must chain to. Default: the well-known public CAs. */
   readonly authorities?: Uint8Array
-  /** The name that its certificate must have; absent: the host that is connected to. */
+  /** The name that the server's certificate must have. Default: the host being connected to. */
   readonly serverName?: string
-  /** Its certificate may have any name. */
+  /** If true, host name verification is disabled. */
   readonly anyName?: boolean
   readonly versions?: readonly TlsVersion[]
-  /** Shown where the other side asks for it. */
+  /** The client certificate, presented if the server requests one. */
   readonly identity?: TlsIdentity
 }
 
 /**
- * Encrypts without certificates: both sides know a key, and prove it to each other. A listener with one also takes connections in the
- * clear, and `Connection.hasSharedKey` tells them apart.
+ * TLS with a pre-shared key instead of certificates: each side proves that it knows the key. A listener with a key also accepts
+ * plaintext connections, and `Connection.hasSharedKey` tells them apart.
  */
 export interface SharedKey {
-  /** `SHARED_KEY_BYTES`, as good as random. */
+  /** `SHARED_KEY_BYTES` random or pseudorandom bytes. */
   readonly key: Uint8Array
-  /** As in ListenTls. The code is OTHER_KEY where the other side has another one. */
+  /** Like `ListenTls.onRefused`. The error code is OTHER_KEY if the peer has a different key. */
   readonly onRefused?: (host: string, error: NetError) => void
 }
 

@@ -4,7 +4,7 @@ import { sleepFor } from './retry.ts'
 import { NodeTimers } from './node/node-clock.ts'
 import { TurnQueue } from './turn-queue.ts'
 
-test('all is done, in order, a few in each turn, and some at a time', async () => {
+test('all tasks run in order, within the per-turn and concurrency limits', async () => {
   const timers = new NodeTimers()
   let begunInTurn = 0
   const soon = (callback: () => void) =>

@@ -1,10 +1,10 @@
-// What comes in thousands at once is begun in order, a few in each turn of the event loop, and no more than some are under way.
+// A FIFO queue for bursts of thousands of tasks. It limits how many start per event loop turn and how many run concurrently.
 
 import type { Timers } from './env.ts'
 
 export interface TurnQueueLimits {
   readonly begunPerTurn: number
-  /** What ends together is looked at in one turn, too. */
+  /** The concurrency limit. It also bounds how many completions can be handled in one turn. */
   readonly underWay: number
 }
 
@@ -21,7 +21,7 @@ export class TurnQueue {
     this.#limits = limits
   }
 
-  /** Begins at once where there is room. Settles as `act` does. */
+  /** Queues `act`, which starts immediately if the limits allow. Settles with its result. */
   run<T>(act: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#waiting.push(async () => {

@@ -22,11 +22,11 @@ test('no turn of the event loop does more than its share of the steps', async ()
   for await (const item of new Turns(new NodeTimers()).each(items())) assert.equal(item, next++)
   ended = true
   assert.equal(next, 10 * STEPS_PER_TURN)
-  // One more: an item is made before it is known whether the turn is over.
+  // One extra, because an item is produced before the turn's budget is checked.
   assert.ok(Math.max(...doneIn.values()) <= STEPS_PER_TURN + 1)
 })
 
-test('what turns out to be long counts against the next turn', async () => {
+test('steps that are charged afterwards count against the next turn', async () => {
   const timers = new NodeTimers()
   let waits = 0
   const turns = new Turns({ soon: (callback) => (waits++, timers.soon(callback)) })

@@ -1,10 +1,13 @@
-// Long work in many turns of the event loop, so that clients, heartbeats and votes have theirs in between.
+// Spreads long work over many event loop turns, so that client requests, heartbeats and votes are handled in between.
 
 import type { Timers } from './env.ts'
 
-/** A step is what takes some microseconds: a partition described, half a kilobyte of JSON. All together take less than a millisecond. */
+/**
+ * A step is a few microseconds of work, such as describing a partition or half a kilobyte of JSON. A turn's steps take less than a
+ * millisecond.
+ */
 export const STEPS_PER_TURN = 100
-/** Of text or records: what is read or written of them in the time of one step. */
+/** The number of bytes of text or records that can be read or written in one step. */
 export const STEP_BYTES = 512
 
 export class Turns {
@@ -15,7 +18,10 @@ export class Turns {
     this.#timers = timers
   }
 
-  /** Before some steps, or after them where only they tell how many there were: where this turn has had its share, waits for the next. */
+  /**
+   * Charges `steps` to this turn, after waiting for the next turn if the budget is used up. Call it before the work, or after it if
+   * the count is known only then.
+   */
   async take(steps = 1): Promise<void> {
     if (this.#left <= 0) {
       await new Promise<void>((resolve) => void this.#timers.soon(resolve))
@@ -24,7 +30,7 @@ export class Turns {
     this.#left -= steps
   }
 
-  /** The items, a step each; one that is made when it is taken is made in its own turn. */
+  /** Yields the items, charging one step each, so that lazily produced items are spread over turns too. */
   async *each<T>(items: Iterable<T>): AsyncGenerator<T, void, undefined> {
     for (const item of items) {
       await this.take()

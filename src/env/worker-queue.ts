@@ -6,7 +6,7 @@ import type { WorkerLimits, WorkerOutcome, WorkerProgram, WorkerThread } from '.
 
 export interface WorkerQueueOptions<Request, Response> extends WorkerLimits {
   readonly program: () => Promise<WorkerProgram<Request, Response>>
-  /** For one request, from when it leaves the queue. */
+  /** The timeout of one request, counted from when it leaves the queue. */
   readonly timeoutMs: number
   readonly idleMs: number
   /** Bounds on the requests that are waiting or running. A single request may exceed `sizeMax`. */

@@ -1,11 +1,11 @@
-// What a group has committed, of all topics or of some.
+// Tests listing a group's committed offsets, with and without a topic filter.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CommittedOffsets } from './committed-offsets.ts'
 import type { OffsetEntry } from './group-records.ts'
 
-test('of some topics, whether they are fewer than those of the group or more', () => {
+test('lists offsets by topic, whether the filter has fewer or more topics than the group', () => {
   const offsets = new CommittedOffsets()
   const entry = {} as OffsetEntry
   for (const topic of ['a', 'b', 'c']) {

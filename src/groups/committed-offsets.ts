@@ -8,11 +8,11 @@ export interface CommittedEntry {
   readonly entry: OffsetEntry
 }
 
-/** Whether the topic of an offset is gone; `id` is the topic's when it was committed, undefined where not known. */
+/** Whether an offset's topic has been deleted. `id` is the topic id at commit time, or undefined if unknown. */
 export type IsGone = (topic: string, id: string | undefined) => boolean
 
 export class CommittedOffsets {
-  /** By group, topic and partition; no map in it is empty. */
+  /** Offsets by group, topic and partition. Invariant: no inner map is empty. */
   readonly #groups = new Map<string, Map<string, Map<number, OffsetEntry>>>()
 
   apply({ group, topic, partition, entry }: OffsetRecord): void {
@@ -45,7 +45,7 @@ export class CommittedOffsets {
     return this.#groups.keys()
   }
 
-  /** Of all topics, or `only` of some: others cost nothing, however many offsets they have. */
+  /** Yields the group's offsets, optionally filtered by the topics in `only`. The offsets of other topics are not scanned. */
   *of(group: string, only?: ReadonlySet<string>): Generator<CommittedEntry, void, void> {
     const topics = this.#groups.get(group)
     if (topics === undefined) return

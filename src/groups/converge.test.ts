@@ -1,5 +1,5 @@
-// Whatever members do (join, leave, die, sync late, lose their coordinator), once they are left in peace the group becomes
-// stable, in one generation, and every member has what its leader assigned to it.
+// Tests convergence: after any mix of joins, leaves, crashes, late syncs and coordinator failovers, an undisturbed group becomes
+// stable in a single generation, and every member has the assignment that its leader computed.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import fc from 'fast-check'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { bytesOf, GroupRig, textOf } from './testing/group-rig.ts'
 
-/** A client that follows the protocol: joins, syncs, heartbeats, and starts over when it is told to. */
+/** A well-behaved client: joins, syncs, sends heartbeats, and rejoins when asked to. */
 class Client {
   readonly #rig: GroupRig
   readonly #instanceId: string | null
@@ -22,7 +22,7 @@ class Client {
     this.#instanceId = instanceId
   }
 
-  /** One turn; returns at once when an earlier request still waits. */
+  /** Performs the client's next step. Does nothing while an earlier request is pending. */
   async act(): Promise<void> {
     if (this.#busy || !this.alive) return
     this.#busy = true
@@ -102,7 +102,7 @@ async function pass(rig: GroupRig, clients: readonly Client[], ms: number): Prom
   }
 }
 
-/** Six minutes are longer than every timeout; stops once the group shows exactly those who live, for a while. */
+/** Runs until the group has held exactly the live clients for a while, or for six minutes, which exceeds every timeout. */
 async function settle(rig: GroupRig, clients: readonly Client[]): Promise<void> {
   for (let quarters = 0; quarters < 24; quarters++) {
     await pass(rig, clients, 15_000)
@@ -144,7 +144,7 @@ test('a group converges', async () => {
       const generations = new Set(living.map(({ generation }) => generation))
       assert.ok(generations.size <= 1, `generations ${[...generations].join(' ')}`)
       for (const { memberId, assignment, isStatic } of living) {
-        // A static member that came back keeps what was assigned to its earlier id.
+        // A restarted static member keeps the assignment of its earlier id.
         if (!isStatic) assert.equal(assignment?.replace(/^\d+ /, ''), memberId)
         const own = described.members.find((member) => member.memberId === memberId)
         assert.equal(assignment, textOf(own!.memberAssignment))

@@ -1,11 +1,14 @@
-// Older builds skip the records that they do not know, and would expire the offsets of a group that they can't see. So a feature that
-// writes new records to `__consumer_offsets` is refused until every node supports it.
+// Older builds skip unknown records, and would expire the offsets of a group that they can't see. A feature that writes new record
+// types to `__consumer_offsets` is therefore rejected until every node supports it.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { GroupMetadataPort } from './group-api.ts'
 import { GroupError } from './group-batch.ts'
 
-/** Undefined if the level is active. UNSUPPORTED_VERSION is fatal to most clients, so it is never answered from stale metadata. */
+/**
+ * Returns undefined if the feature level is active. UNSUPPORTED_VERSION is fatal to most clients, so it is never based on stale
+ * metadata.
+ */
 export async function checkLevel(
   metadata: GroupMetadataPort,
   level: number,

@@ -1,5 +1,5 @@
-// What the group coordinator offers to the broker's handlers, and what it asks of the rest of the node. One method per API,
-// in the protocol's own types; a response fits the version that the context names.
+// The group coordinator's interface to the request handlers, and its dependencies on the rest of the node. There is one method per
+// API, using the protocol's own types. Each response is valid for the context's API version.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { GroupConfigs } from '../base/config/group-configs.ts'
@@ -23,16 +23,16 @@ import type { ConsumerGroupDescription } from './consumer/describe.ts'
 import type { OffsetsPartition } from './offsets-partition.ts'
 
 export interface GroupRequestContext {
-  /** '' when the client gave none. */
+  /** Empty if the client sent none. */
   readonly clientId: string
-  /** As Kafka shows it: '/' and the address. */
+  /** In Kafka's format: '/' followed by the address. */
   readonly clientHost: string
   readonly apiVersion: number
-  /** Whether offsets may be committed for a topic that the node did not know yet when the request came; absent: they may. */
+  /** Authorizes commits for a topic that this node did not know yet when the request arrived. If absent, all are allowed. */
   readonly mayCommit?: (topic: string) => boolean
-  /** Offsets of topics that are being restored: they are committed whoever is a member. */
+  /** True for offsets of topics that are being restored, which are committed without a membership check. */
   readonly isOfRestore?: boolean
-  /** Offsets that a cluster link copies: they never rewind an offset that was committed in this cluster. */
+  /** True for offsets copied by a cluster link, which never rewind an offset that was committed in this cluster. */
   readonly isOfLink?: boolean
 }
 
@@ -57,7 +57,7 @@ export type DeleteGroupsResponse = ResponseInputOf<typeof deleteGroups>
 export type OffsetDeleteRequest = RequestOf<typeof offsetDelete>
 export type OffsetDeleteResponse = ResponseInputOf<typeof offsetDelete>
 
-/** The methods never reject: what goes wrong is in the response. */
+/** The group APIs. The methods never reject; errors are reported in the response. */
 export interface GroupApi {
   joinGroup(request: JoinGroupRequest, context: GroupRequestContext): Promise<JoinGroupResponse>
   syncGroup(request: SyncGroupRequest, context: GroupRequestContext): Promise<SyncGroupResponse>
@@ -71,17 +71,17 @@ export interface GroupApi {
   offsetDelete(request: OffsetDeleteRequest, context: GroupRequestContext): Promise<OffsetDeleteResponse>
 }
 
-/** How the coordinator is fed and asked by the broker, besides the APIs. */
+/** The broker's internal interface to the coordinator, apart from the Kafka APIs. */
 export interface GroupCoordinatorControl {
-  /** This node has a replica of that partition of `__consumer_offsets`: the coordinator follows it from now on. */
+  /** Starts following a partition of `__consumer_offsets` that now has a replica on this node. */
   addPartition(partition: number, log: ReplicatedLog): void
-  /** The replica is going away. */
+  /** Stops following a partition whose replica is being removed. */
   removePartition(partition: number): void
-  /** Committed offsets of these topics are dropped. */
+  /** Deletes the committed offsets of these topics. */
   onTopicsDeleted(topics: readonly { readonly name: string; readonly id: string }[]): void
   /**
-   * For FindCoordinator: the partition of `__consumer_offsets` whose leader coordinates the group. Creates that topic when
-   * it is missing, and then answers COORDINATOR_NOT_AVAILABLE until it is there.
+   * Serves FindCoordinator: returns the partition of `__consumer_offsets` whose leader coordinates the group. If that topic is
+   * missing, creates it and returns COORDINATOR_NOT_AVAILABLE until it exists.
    */
   findCoordinator(groupId: string): Promise<{
     readonly errorCode: ErrorCode
@@ -89,34 +89,36 @@ export interface GroupCoordinatorControl {
     /** -1 on an error. */
     readonly partition: number
   }>
-  /** For ConsumerGroupDescribe. */
   describeConsumerGroup(groupId: string): Promise<ConsumerGroupDescription>
-  /** The shard that coordinates the group on this node. The APIs of heartbeat-based groups work on its `host`. */
+  /** Finds the local partition that coordinates the group. The APIs of heartbeat-based groups operate on its `host`. */
   route(groupId: string): Route<OffsetsPartition>
   close(): void
 }
 
-/** What the coordinator must know of the cluster. */
+/** The cluster metadata that the group coordinator needs. */
 export interface GroupMetadataPort {
-  /** Partitions of `__consumer_offsets`; undefined while there is no such topic. */
+  /** The partition count of `__consumer_offsets`; undefined if the topic does not exist yet. */
   offsetsPartitionCount(): number | undefined
-  /** Resolves with 0 when the topic is there (or was created), otherwise with why it is not. */
+  /** Resolves with NONE if the topic exists or was created, otherwise with the error. */
   createOffsetsTopic(): Promise<ErrorCode>
-  /** Undefined: there is no such topic. */
+  /** Returns undefined if the topic does not exist. */
   partitionCount(topic: string): number | undefined
   topicName(topicId: string): string | undefined
-  /** The partition's latest leader epoch, as far as it is known here. */
+  /** The partition's latest leader epoch known to this node. */
   leaderEpoch(topic: string, partition: number): number | undefined
-  /** Where a leader epoch ends in this node's replica, as in OffsetForLeaderEpoch. Undefined without a replica that has reached it. */
+  /**
+   * The end offset of a leader epoch in the local replica, as in OffsetForLeaderEpoch. Undefined if no local replica has reached the
+   * epoch.
+   */
   endOfEpoch(topic: string, partition: number, epoch: number): number | undefined
-  /** A controller is in reach: whatever was deleted is known here before anything else gets its name. */
+  /** Whether a controller is reachable. If so, this node learns of a topic's deletion before its name is reused. */
   hasController(): boolean
-  /** True once this node knows of everything that was committed before the call; false where that can't be told now. */
+  /** Resolves with true once this node has all metadata committed before the call, or false if that can't be confirmed now. */
   caughtUp(): Promise<boolean>
-  /** Of a topic that exists; 16 zero bytes as text otherwise. */
+  /** Returns the topic's id, or the zero UUID if the topic does not exist. */
   topicId(topic: string): string
   topicNames(): Iterable<string>
-  /** Rises whenever topics or ACLs have changed. */
+  /** A counter that increases whenever topics or ACLs change. */
   topicsVersion(): number
   /** The cluster's active feature level. */
   level(): number
@@ -125,7 +127,7 @@ export interface GroupMetadataPort {
 
 export interface GroupCoordinatorOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'host' | 'log'>
-  /** In force now. */
+  /** Returns the current broker configs. */
   readonly configs: () => BrokerConfigs
   readonly metadata: GroupMetadataPort
   /** A function, because the share coordinator is built after this one. Share groups need it. */

@@ -1,5 +1,5 @@
-// The records of one decision about a group. Each record takes effect in the group as it is added, so the rest of the decision, and later
-// decisions, see it. If the decision is refused, or the log does not take the batch, the records are undone.
+// The records produced by one decision about a group. Each record is applied to the group as it is added, so the rest of the decision
+// and later decisions see it. The records are rolled back if the decision fails or the log rejects the batch.
 
 import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { Group } from './group.ts'
@@ -27,18 +27,18 @@ export class GroupBatch {
     this.#group = group
   }
 
-  /** The group that has the id after this batch. */
+  /** The group that this group id refers to once the batch is applied. */
   get group(): Group | undefined {
     return this.#group
   }
 
-  /** Null deletes the key; nothing is written if it has no value. */
+  /** Applies a record and adds it to the batch. A null value deletes the key, and is a no-op if the key does not exist. */
   put<Value>(table: RecordTable, recordType: RecordType<Value>, subject: string, value: NoInfer<Value> | null): void {
     if (value === null && table.get(recordType, subject) === undefined) return
     this.records.push(this.putInMemory(table, recordType, subject, value))
   }
 
-  /** As `put`, but the record is not written. Only for a change that the next coordinator can do without. */
+  /** Like `put`, but does not persist the record. Use it only for changes that may be lost on failover. */
   putInMemory<Value>(
     table: RecordTable,
     recordType: RecordType<Value>,
@@ -50,13 +50,13 @@ export class GroupBatch {
     return record
   }
 
-  /** Gives the id to a new group. The tombstones of its predecessor are in the same batch, so the id never has two types. */
+  /** Replaces the group under this id. The old group's tombstones go in the same batch, so the id never has two group types. */
   replace(group: Group): void {
     for (const tombstone of this.#group?.tombstones() ?? []) this.records.push(tombstone)
     this.#group = group
   }
 
-  /** For what can't be undone, such as timers. Effects run in order once the batch is appended, also if it has no records. */
+  /** Defers a side effect that can't be rolled back, such as a timer. Effects run in order after the append, even of an empty batch. */
   onAppended(effect: () => void): void {
     this.#effects.push(effect)
   }

@@ -1,5 +1,5 @@
-// What a shard's coordinator deletes by itself: offsets of deleted topics, expired offsets (KIP-211), and groups that have neither members
-// nor offsets left.
+// The coordinator's automatic cleanup of one partition. It deletes offsets of deleted topics, expired offsets (KIP-211), and groups
+// that have neither members nor offsets.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CommittedEntry, IsGone } from './committed-offsets.ts'
@@ -16,14 +16,14 @@ const FLUSH_RECORDS = 500
 
 export class GroupCleanup {
   readonly #host: GroupHost
-  /** A retry is scheduled, which covers all deleted topics. */
+  /** True while a retry is scheduled. One retry covers all deleted topics. */
   #dropsAgain = false
 
   constructor(host: GroupHost) {
     this.#host = host
   }
 
-  /** This node serves the shard from now on. */
+  /** Called when this node becomes the partition's coordinator. */
   start(): void {
     const { configs, shard } = this.#host
     this.#dropsAgain = false
@@ -34,7 +34,7 @@ export class GroupCleanup {
     )
   }
 
-  /** Deletes the offsets of deleted topics; OffsetFetch may see them until that commits. `names`: no other topics are gone. */
+  /** Deletes the offsets of deleted topics, checking only `names` if given. OffsetFetch may see them until the tombstones commit. */
   dropTopics(isGone: IsGone, names?: ReadonlySet<string>): void {
     const { shard, groups, offsets } = this.#host
     if (shard.serving === undefined) return
@@ -44,7 +44,7 @@ export class GroupCleanup {
         .map((key) => offsetTombstone(groupId, key)),
     )
     if (shard.appendInPieces(records)) return
-    // The disk is full, or has too much to do.
+    // The disk is full or overloaded, so retry later.
     if (this.#dropsAgain) return
     this.#dropsAgain = true
     shard.after(DROP_RETRY_MS, () => {
@@ -60,8 +60,9 @@ export class GroupCleanup {
   }
 
   /**
-   * Offsets of topics that were deleted while the shard had no coordinator, even if their names were reused. Offsets are accepted
-   * only for topics that exist, so a topic was deleted if metadata that is newer than this leadership lacks it.
+   * Deletes the offsets of topics that were deleted while the partition had no coordinator, even if their names were reused. Offsets
+   * are accepted only for existing topics, so a topic that is missing from metadata newer than this leadership must have been
+   * deleted.
    */
   async #dropDeleted(): Promise<void> {
     const { metadata, shard } = this.#host
@@ -74,7 +75,7 @@ export class GroupCleanup {
     this.dropTopics((topic, id) => id !== metadata.topicId(topic) && (id !== undefined || isMissing(topic)))
   }
 
-  /** A pending offset keeps its key and its group: the tombstone would delete it too. */
+  /** Deletes expired offsets and groups. Skips those with a pending commit, because the tombstone would delete that too. */
   #expire(): void {
     const { shard, groups, offsets } = this.#host
     const records: OffsetsTopicRecord[] = []

@@ -1,4 +1,4 @@
-// The coordinator of groups: finds each group's shard, and fits requests and responses to their versions.
+// The group coordinator: routes each request to its group's partition, and adapts requests and responses to their API versions.
 
 import { BoundLog } from '../env/bound-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
@@ -43,11 +43,11 @@ import { commitGroupOffsets } from './offset-commit.ts'
 import { deleteOffsets } from './offset-delete.ts'
 import { fetchOffsets } from './offset-fetch.ts'
 
-/** JoinGroup: the protocol name may be null; it is '' before. */
+/** The first JoinGroup version whose protocol name may be null. Earlier versions use ''. */
 const NULL_PROTOCOL_SINCE = 7
-/** LeaveGroup: several members in one request. */
+/** The first LeaveGroup version with several members per request. */
 const LEAVE_BATCH_SINCE = 3
-/** DescribeGroups: an unknown group is an error; it is a dead group before. */
+/** The first DescribeGroups version that returns an error for an unknown group. Earlier versions report it as Dead. */
 const GROUP_NOT_FOUND_SINCE = 6
 
 export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
@@ -89,13 +89,13 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
 
   onTopicsDeleted(...[topics]: Parameters<GroupCoordinatorControl['onTopicsDeleted']>): void {
     const gone = new Map(topics.map(({ name, id }) => [name, id]))
-    // What was committed for another topic of that name, which this node has not heard of yet, stays.
+    // Keep offsets committed for a newer topic of the same name, which this node may not know yet.
     const isGone: IsGone = (topic, id) => gone.has(topic) && (id ?? gone.get(topic)) === gone.get(topic)
     const names = new Set(gone.keys())
     for (const shard of this.#shards.all()) shard.dropTopics(isGone, names)
   }
 
-  /** The groups that this node coordinates, and what they have committed. */
+  /** Yields the groups that this node coordinates, with their committed offsets. */
   *coordinated(): Iterable<{ readonly group: Group; readonly committed: Iterable<CommittedEntry> }> {
     for (const shard of this.#shards.all()) {
       if (shard.unavailable !== ErrorCode.NONE) continue
@@ -145,7 +145,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
 
   async heartbeat(request: HeartbeatRequest, _context: GroupRequestContext): Promise<HeartbeatResponse> {
     const { shard, errorCode } = this.route(request.groupId)
-    // Kafka: a member of a group that is being loaded is alive as far as anyone knows.
+    // As in Kafka, heartbeats succeed while the group is loading.
     if (errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) return { errorCode: ErrorCode.NONE }
     if (shard === undefined) return { errorCode }
     return { errorCode: await shard.classicProtocol(request.groupId).heartbeat(request) }
@@ -195,7 +195,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
   async #describe(groupId: string, { apiVersion }: GroupRequestContext): Promise<GroupDescription> {
     const { shard, errorCode } = this.#shards.route(groupId)
     const confirmed = (await shard?.confirm()) ?? errorCode
-    // Since it was confirmed, the shard may have resigned, and have forgotten its groups with that.
+    // The coordinator may have resigned, and unloaded its groups, since its leadership was confirmed.
     const error = confirmed === ErrorCode.NONE ? (shard?.unavailable ?? errorCode) : confirmed
     if (error !== ErrorCode.NONE) return describeClassicGroup(groupId, undefined, { errorCode: error })
     const group = shard?.group(groupId)
@@ -237,7 +237,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
   }
 }
 
-/** Empty filters let everything pass; they ignore case, as in Kafka. */
+/** Applies the ListGroups filters. As in Kafka, they ignore case, and an empty filter matches everything. */
 function listed(
   groups: readonly Group[],
   { statesFilter, typesFilter }: ListGroupsRequest,
@@ -256,8 +256,8 @@ function listed(
 }
 
 /**
- * 0: the shard's groups are known here, or are another node's to list. A shard that moved while the others were confirmed may be
- * on no node's list, so that this one must not look complete.
+ * Returns NONE if the partition's groups are loaded here or belong to another node. A partition that moved while the others were
+ * being confirmed may be missing from every node's list, so it yields an error.
  */
 function whyNotListed(confirmed: ErrorCode, now: ErrorCode): ErrorCode {
   if (confirmed === now && now === ErrorCode.NOT_COORDINATOR) return ErrorCode.NONE

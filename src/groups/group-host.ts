@@ -1,5 +1,5 @@
-// The groups that this node coordinates in one shard, and how their decisions reach the log. Decisions run at once, in the order of their
-// requests, against the state after all pending writes; each response waits until that state is committed.
+// The groups that this node coordinates in one partition, and the write path for decisions about them. Decisions run immediately, in
+// request order, against state that includes all pending writes. Each response waits until that state is committed.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
@@ -28,9 +28,9 @@ export class GroupHost {
   readonly offsets: OffsetOperations
   readonly mayAddGroup: () => boolean
   readonly classic: ClassicGroups
-  /** This node's metadata is at least as new as any that an earlier coordinator acted on. */
+  /** True once this node's metadata is at least as new as any that an earlier coordinator acted on. */
   isMetadataCurrent = false
-  /** Empty while this node does not serve the shard. */
+  /** Empty while this node is not the partition's coordinator. */
   readonly #groups = new Map<string, Group>()
 
   constructor(options: GroupHostOptions) {
@@ -49,7 +49,7 @@ export class GroupHost {
     return this.#groups
   }
 
-  /** Starts the group. Requests that wait in a group that it replaces are told to rejoin. */
+  /** Adds and starts the group. If it replaces another, that group's pending requests fail with REBALANCE_IN_PROGRESS. */
   add(group: Group): void {
     this.#groups.get(group.groupId)?.stop(ErrorCode.REBALANCE_IN_PROGRESS)
     this.#groups.set(group.groupId, group)
@@ -62,8 +62,9 @@ export class GroupHost {
   }
 
   /**
-   * Decides and appends before it returns. `decide` finds the group in `batch.group`, and creates or converts it with `batch.replace`,
-   * which counts against `chronik.groups.max`. Resolves when everything that the decision wrote or saw is committed.
+   * Runs `decide` and appends its records synchronously. `decide` finds the group in `batch.group`, and creates or converts it with
+   * `batch.replace`; a new group counts against `chronik.groups.max`. Resolves once everything that the decision wrote or read is
+   * committed.
    */
   async write<Response>(
     groupId: string,
@@ -114,7 +115,7 @@ export class GroupHost {
   }
 }
 
-/** An exception, such as from a string that is too long to encode, must not leave the group ahead of the log. */
+/** Rolls the batch back if `run` throws (say, on a string too long to encode), so that the group never gets ahead of the log. */
 function undoneOnThrow<Result>(batch: GroupBatch, run: () => Result): Result {
   try {
     return run()

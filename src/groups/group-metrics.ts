@@ -1,12 +1,12 @@
-// What the coordinator of groups tells of them: how many members they have, and how far behind they are.
+// The group coordinator's metrics: member count, state, epoch and consumer lag.
 
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { GroupCoordinator } from './group-coordinator.ts'
 
-/** That are looked at before others have their turn. */
+/** The number of groups to scan before yielding to the event loop. */
 const GROUPS_PER_TURN = 200
 
-/** `lagOf`: the lag of an offset in a partition, wherever it is led; undefined: not known. */
+/** `lagOf` returns an offset's lag in a partition, whichever node leads it, or undefined if it is unknown. */
 export function declareGroupMetrics(
   metrics: Metrics,
   coordinator: Pick<GroupCoordinator, 'coordinated'>,

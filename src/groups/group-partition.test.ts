@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { groupPartition, javaHashCode } from './group-partition.ts'
 
-test('hashes as Java does', () => {
+test("matches Java's String.hashCode", () => {
   const known: [string, number][] = [
     ['', 0],
     ['a', 97],
@@ -16,7 +16,7 @@ test('hashes as Java does', () => {
   for (const [text, hash] of known) assert.equal(javaHashCode(text), hash, text)
 })
 
-test('a group with the smallest hash has a partition too', () => {
+test('a group id that hashes to the minimum int32 gets a valid partition', () => {
   assert.equal(groupPartition('polygenelubricants', 50), 0)
   assert.equal(groupPartition('hello', 50), 22)
   assert.equal(groupPartition('The quick brown fox jumps over the lazy dog', 50), (2 ** 31 - 609428141) % 50)

@@ -1,4 +1,4 @@
-// The records of `__consumer_offsets`: Kafka's bytes, and back.
+// Tests that `__consumer_offsets` records match Kafka's bytes and round-trip.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -45,7 +45,7 @@ test('keys and values are laid out as in Kafka', () => {
   assert.deepEqual([hex(gone.key), gone.value], ['0002' + '000167', null])
 })
 
-test('an offset that a cluster link has copied keeps its bytes', () => {
+test('the encoding of an offset copied by a cluster link is stable', () => {
   const entry = {
     offset: 7,
     leaderEpoch: LINKED_OFFSET_EPOCH,
@@ -61,7 +61,7 @@ test('an offset that a cluster link has copied keeps its bytes', () => {
   assert.deepEqual(decodeGroupRecord({ key, value: Buffer.from(stored, 'hex') }), record)
 })
 
-test('what is written is read back, sharing no memory', () => {
+test('records round-trip and share no memory with the input', () => {
   const text = fc.string({ maxLength: 10 })
   const bytes = fc.uint8Array({ maxLength: 10 })
   const times = fc.record({ commitTimestampMs: fc.maxSafeNat(), expireTimestampMs: fc.constant(-1) })
@@ -125,7 +125,7 @@ test('what is written is read back, sharing no memory', () => {
   )
 })
 
-test('records of other kinds are passed over, malformed ones are not', () => {
+test('unknown record types are skipped, and malformed records throw', () => {
   assert.deepEqual(decodeGroupRecord({ key: Uint8Array.of(0, 3, 1), value: null }), { type: 'other' })
   assert.deepEqual(decodeGroupRecord({ key: null, value: null }), { type: 'other' })
   assert.throws(() => decodeGroupRecord({ key: Uint8Array.of(0, 1, 0, 9), value: null }))

@@ -1,6 +1,5 @@
-// The records of `__consumer_offsets`, byte for byte Kafka's: committed offsets and classic groups. The key's first int16
-// tells which; a record without a value is a tombstone. Kinds that are not known here (written for other group protocols)
-// are passed over, as Kafka does.
+// The `__consumer_offsets` records for committed offsets and classic groups, byte-compatible with Kafka. The key's first int16 gives
+// the record type, and a null value is a tombstone. Other record types (of other group protocols) are skipped, as in Kafka.
 
 import { decodeVersioned, encodeVersioned, type InputOf, type ValueOf } from '../protocol/message.ts'
 import { groupMetadataKey, groupMetadataValue } from '../protocol/persisted/group-metadata.ts'
@@ -13,13 +12,13 @@ export const LINKED_OFFSET_EPOCH = -2
 /** A committed offset. */
 export interface OffsetEntry {
   readonly offset: number
-  /** -1 where the client gave none. */
+  /** -1 if the client sent none. */
   readonly leaderEpoch: number
   readonly metadata: string
   readonly commitTimestampMs: number
-  /** -1: expires with its group. */
+  /** -1 if the offset expires with its group. */
   readonly expireTimestampMs: number
-  /** Of the topic when it was committed: one of the same name may come after it. 16 zero bytes as text where not known. */
+  /** The topic's id at commit time, which tells it from a recreated topic of the same name. The zero UUID if unknown. */
   readonly topicId: string
 }
 
@@ -30,29 +29,29 @@ export interface OffsetRecord {
   readonly group: string
   readonly topic: string
   readonly partition: number
-  /** Null: deleted. */
+  /** Null for a tombstone. */
   readonly entry: OffsetEntry | null
 }
 
 export interface GroupMetadataRecord {
   readonly type: 'group'
   readonly group: string
-  /** Null: deleted. */
+  /** Null for a tombstone. */
   readonly metadata: GroupMetadata | null
 }
 
 export type GroupRecord = OffsetRecord | GroupMetadataRecord
 
-/** Undefined where it is not known. */
+/** Returns the offset's topic id, or undefined if it is unknown. */
 export function topicIdOf(entry: OffsetEntry | undefined): string | undefined {
   return entry === undefined || entry.topicId === ZERO_UUID ? undefined : entry.topicId
 }
 
 const OFFSET_KEY_VERSION = 1
 const OFFSET_VALUE_VERSION = 4
-/** Kafka's choice where there is no topic id. */
+/** The value version that Kafka writes when there is no topic id. */
 const NAMED_OFFSET_VALUE_VERSION = 3
-/** The only version that carries an expiry of its own. */
+/** The only value version with an expire timestamp. */
 const EXPIRING_OFFSET_VALUE_VERSION = 1
 const GROUP_KEY_VERSION = 2
 const GROUP_VALUE_VERSION = 3
@@ -95,7 +94,7 @@ function versionOf({ expireTimestampMs, topicId }: OffsetEntry): number {
   return topicId === ZERO_UUID ? NAMED_OFFSET_VALUE_VERSION : OFFSET_VALUE_VERSION
 }
 
-/** Throws ProtocolError on a malformed record. Nothing of the result shares memory with the input. */
+/** Throws ProtocolError on a malformed record. The result shares no memory with the input. */
 export function decodeGroupRecord({
   key,
   value,
@@ -127,7 +126,7 @@ function decodeOffset(value: Uint8Array): OffsetEntry {
   }
 }
 
-/** The members' bytes outlive the buffer that they were read from. */
+/** Copies the members' byte fields, because they outlive the read buffer. */
 function decodeMetadata(value: Uint8Array): GroupMetadata {
   const read = decodeVersioned(groupMetadataValue, value).value
   const members = read.members.map((member) => ({

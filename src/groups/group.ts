@@ -1,5 +1,6 @@
-// What every type of group offers to its shard. A group id has one type at a time; its committed offsets belong to the id, and outlive a
-// conversion. Group objects exist only on the coordinator, and reflect its pending writes as well as the committed ones.
+// The interface that every group type offers to its coordinator partition. A group id has one type at a time. Committed offsets
+// belong to the id and survive a conversion. Group objects exist only on the coordinator, and reflect both pending and committed
+// writes.
 
 import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { CommittedEntry } from './committed-offsets.ts'
@@ -15,16 +16,16 @@ import type {
 import type { OffsetRecord } from './group-records.ts'
 import type { OffsetsTopicRecord } from './stored-groups.ts'
 
-/** As ListGroups names them. */
+/** The group types, as named in ListGroups. */
 export type GroupType = 'classic' | 'consumer' | 'share'
 
-/** Who commits offsets. */
+/** The identity that a client presents with an offset commit. */
 export interface CommitClaim {
   readonly memberId: string
   readonly groupInstanceId: string | null
-  /** Negative: an admin tool, or a consumer that assigns its partitions itself. */
+  /** Negative for an admin tool, or for a consumer with manual partition assignment. */
   readonly generationIdOrMemberEpoch: number
-  /** TxnOffsetCommit rather than OffsetCommit. */
+  /** True for TxnOffsetCommit, false for OffsetCommit. */
   readonly isTransactional: boolean
   readonly apiVersion: number
 }
@@ -32,38 +33,38 @@ export interface CommitClaim {
 export interface Group {
   readonly groupId: string
   readonly type: GroupType
-  /** As ListGroups shows it. */
+  /** The state name that ListGroups reports. */
   readonly state: string
-  /** Null: the group only stores offsets. */
+  /** Null if the group only stores offsets. */
   readonly protocolType: string | null
   readonly memberCount: number
-  /** Rises with each rebalance; a classic group's generation. */
+  /** Increases with each rebalance. For a classic group, this is the generation. */
   readonly epoch: number
   /** Whether DeleteGroups may delete it. */
   readonly isEmpty: boolean
-  /** Whether it is deleted automatically once it has no offsets. */
+  /** Whether the group is deleted automatically once it has no offsets. */
   readonly isExpirable: boolean
-  /** How it serves members of the classic protocol; absent where it is a classic group itself, or takes none. */
+  /** The handler for classic protocol members. Absent for classic groups themselves, and for types that admit no classic members. */
   readonly classicProtocol?: ClassicProtocol
 
-  /** 0 if the offsets may be committed. Called in the event loop turn of the append. */
+  /** Returns NONE if the offsets may be committed. Called in the same event loop turn as the append. */
   checkCommit(claim: CommitClaim, offsets: readonly OffsetRecord[]): ErrorCode
-  /** 0 if OffsetFetch may proceed. The member id is null, and the epoch negative, where the caller is no member. */
+  /** Returns NONE if OffsetFetch may proceed. For a non-member, the member id is null and the epoch is negative. */
   checkFetch(memberId: string | null, memberEpoch: number): ErrorCode
-  /** 0 if OffsetDelete may delete the offsets of topics that the group does not subscribe to. */
+  /** Returns NONE if OffsetDelete may delete the offsets of topics that the group does not subscribe to. */
   checkOffsetDelete(): ErrorCode
   isSubscribedTo(topic: string): boolean
-  /** When the offset's retention began, in milliseconds since 1970; undefined while it may be in use (KIP-211). */
+  /** When the offset's retention period began, in Unix milliseconds; undefined while it may be in use (KIP-211). */
   unusedSinceMs(offset: CommittedEntry): number | undefined
 
-  /** Runs before DeleteGroups writes the tombstones, which it does only on 0, and if the group is still empty. Must not reject. */
+  /** Runs first in DeleteGroups, which writes the tombstones only if this returns NONE and the group is still empty. Must not reject. */
   prepareDeletion?(): Promise<ErrorCode>
-  /** The records that delete the group, without those of its offsets. */
+  /** The tombstones that delete the group, excluding those for its offsets. */
   tombstones(): OffsetsTopicRecord[]
 
-  /** The group is loaded, or its first records are appended: its timers start. */
+  /** Starts the group's timers, once it is loaded or its first records are appended. */
   start?(): void
-  /** The group is deleted or converted, or this node resigned: its timers stop, and waiting requests get the error. */
+  /** Stops the timers and fails pending requests with `errorCode`. Called on deletion, conversion or coordinator resignation. */
   stop(errorCode: ErrorCode): void
 }
 
@@ -80,7 +81,7 @@ export interface LeaveResult {
   readonly members: readonly LeftMember[]
 }
 
-/** JoinGroup, SyncGroup, Heartbeat and LeaveGroup. */
+/** The handlers for JoinGroup, SyncGroup, Heartbeat and LeaveGroup. */
 export interface ClassicProtocol {
   join(request: JoinGroupRequest, context: GroupRequestContext): Promise<JoinGroupResponse>
   sync(request: SyncGroupRequest): Promise<SyncGroupResponse>

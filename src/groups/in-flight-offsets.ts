@@ -1,17 +1,17 @@
-// The offset commits that this coordinator has appended, and that are not applied yet. A deletion of the group or of a topic must cover
-// them too: by the time it commits they are there.
+// The offset commits that this coordinator has appended but not yet applied. Deleting a group or a topic must cover them too, because
+// they will be applied before the deletion is.
 
 import type { CommittedEntry } from './committed-offsets.ts'
 
 interface InFlight {
-  /** The last one that was appended. */
+  /** The most recently appended offset for this key. */
   offset: CommittedEntry
   count: number
   transactionalCount: number
 }
 
 export class InFlightOffsets {
-  /** By group and `partitionKey`; no map in it is empty. */
+  /** In-flight offsets by group and `partitionKey`. Invariant: no inner map is empty. */
   readonly #groups = new Map<string, Map<string, InFlight>>()
 
   hasGroup(group: string): boolean {
@@ -26,7 +26,7 @@ export class InFlightOffsets {
     for (const { offset } of this.#groups.get(group)?.values() ?? []) yield offset
   }
 
-  /** Returns the function that removes them again. */
+  /** Tracks the offsets, and returns a function that removes them again. */
   add(group: string, offsets: readonly CommittedEntry[], isTransactional: boolean): () => void {
     const count = (by: number): void => {
       const keys = this.#groups.get(group) ?? new Map<string, InFlight>()
@@ -47,7 +47,7 @@ export class InFlightOffsets {
   }
 }
 
-/** No legal topic name has a slash. */
+/** A map key for a topic partition. It is unambiguous because topic names can't contain a slash. */
 export function partitionKey(topic: string, partition: number): string {
   return `${topic}/${partition}`
 }

@@ -1,11 +1,11 @@
-// Joining, syncing, staying and leaving, with virtual time.
+// Tests JoinGroup, SyncGroup, Heartbeat and LeaveGroup in virtual time.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode, errorName } from '../protocol/error-codes.ts'
 import { bytesOf, GroupRig, subscription, textOf } from './testing/group-rig.ts'
 
-/** A stable group of as many members; the leader gave each its own id as assignment. */
+/** Creates a stable group of `size` members. Each member's assignment is its own id. */
 async function stableGroup(rig: GroupRig, size: number) {
   const joins = await rig.form(...Array.from({ length: size }, () => rig.enter()))
   const leader = joins.find(({ leader: id, memberId }) => id === memberId)
@@ -22,7 +22,7 @@ async function stableGroup(rig: GroupRig, size: number) {
   return { generationId, leader: leader.memberId, followers: followers.map((join) => join.memberId) }
 }
 
-test('a first join is sent back for a member id since version 4, not before', async () => {
+test('a first join gets MEMBER_ID_REQUIRED from version 4 on, but not before', async () => {
   const rig = new GroupRig()
   const asked = await rig.join({})
   assert.equal(asked.errorCode, ErrorCode.MEMBER_ID_REQUIRED)
@@ -46,7 +46,7 @@ test('a group forms after the initial delay, which further members extend', asyn
   assert.equal(formed, 2)
 })
 
-test('the leader learns of everyone, the others only of their leader', async () => {
+test('the leader gets the member list, and the other members only the leader id', async () => {
   const rig = new GroupRig()
   const joins = await rig.form(rig.enter(), rig.enter(), rig.enter())
   const leaders = joins.filter(({ leader, memberId }) => leader === memberId)
@@ -78,7 +78,7 @@ test('the protocol with the most votes among those that all support is chosen', 
   assert.equal(connector.errorCode, ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
 })
 
-test('what makes no sense is refused', async () => {
+test('invalid join requests are rejected', async () => {
   const rig = new GroupRig()
   const error = async (input: Parameters<GroupRig['join']>[0]) => errorName((await rig.join(input)).errorCode)
   assert.equal(await error({ groupId: '' }), 'INVALID_GROUP_ID')
@@ -104,7 +104,7 @@ test('the node coordinates at most chronik.groups.max groups', async () => {
   assert.equal((await rig.join({ groupId: 'b' })).errorCode, ErrorCode.MEMBER_ID_REQUIRED)
 })
 
-test('sync answers only when the assignment is committed', async () => {
+test('SyncGroup responds only after the assignment is committed', async () => {
   const rig = new GroupRig()
   const [one] = await rig.form(rig.enter())
   assert.ok(one)
@@ -124,7 +124,7 @@ test('sync answers only when the assignment is committed', async () => {
   assert.deepEqual([described.members[0]?.clientId, described.members[0]?.clientHost], ['client', '/127.0.0.1'])
 })
 
-test('an assignment whose commit is unknown or refused starts a rebalance', async () => {
+test('an assignment write that is rejected or has an unknown outcome starts a rebalance', async () => {
   for (const refuse of [true, false]) {
     const rig = new GroupRig()
     const [one] = await rig.form(rig.enter())
@@ -141,7 +141,7 @@ test('an assignment whose commit is unknown or refused starts a rebalance', asyn
   }
 })
 
-test('a commit that takes too long is unknown to its member', async () => {
+test('a write that times out is reported to the member as an unknown outcome', async () => {
   const rig = new GroupRig({ configs: { 'offsets.commit.timeout.ms': '1000' } })
   const { leader, generationId } = await stableGroup(rig, 1)
   rig.log.autoCommit = false
@@ -151,7 +151,7 @@ test('a commit that takes too long is unknown to its member', async () => {
   assert.equal(await commit, ErrorCode.COORDINATOR_NOT_AVAILABLE)
 })
 
-test('sync is refused for strangers, other generations and other protocols', async () => {
+test('SyncGroup is rejected for unknown members, wrong generations and wrong protocols', async () => {
   const rig = new GroupRig()
   const [one] = await rig.form(rig.enter())
   assert.ok(one)
@@ -207,7 +207,7 @@ test('members that join and never sync are dropped', async () => {
   assert.equal(await rig.heartbeat({ memberId: mute.memberId }), ErrorCode.UNKNOWN_MEMBER_ID)
 })
 
-test('a new member makes the others rejoin; who missed its answer gets it again', async () => {
+test('a new member makes the others rejoin, and a missed JoinGroup response is sent again', async () => {
   const rig = new GroupRig()
   const { generationId, leader } = await stableGroup(rig, 1)
   const newcomer = rig.enter()
@@ -223,7 +223,7 @@ test('a new member makes the others rejoin; who missed its answer gets it again'
   assert.deepEqual([repeated.errorCode, repeated.generationId], [0, 2])
 })
 
-test('the last member that leaves makes the group empty, durably', async () => {
+test('the group becomes durably empty when its last member leaves', async () => {
   const rig = new GroupRig()
   const { leader, followers } = await stableGroup(rig, 2)
   const left = await rig.leave({ members: [{ memberId: leader }, { memberId: 'x' }] })
@@ -281,7 +281,7 @@ test('a static member comes back under a new id without a rebalance', async () =
   }
 })
 
-test('a static member that comes back has its own client id, and rebalances if its topics differ', async () => {
+test('a returning static member gets its new client id, and triggers a rebalance if its topics differ', async () => {
   const rig = new GroupRig()
   const join = (...topics: string[]) =>
     rig.join({ groupInstanceId: 'a', protocols: [{ name: 'range', metadata: subscription(...topics) }] })
@@ -294,7 +294,7 @@ test('a static member that comes back has its own client id, and rebalances if i
   assert.deepEqual([generationId, skipAssignment], [2, false])
 })
 
-test('a static member that was replaced while it waited is fenced; an unwritten replacement is taken back', async () => {
+test('a static member replaced while waiting is fenced, and an unpersisted replacement is rolled back', async () => {
   const rig = new GroupRig()
   const first = rig.join({ groupInstanceId: 'a' })
   await rig.time.settle()
@@ -323,7 +323,7 @@ test('a stable group survives a restart: members go on with their heartbeats', a
   assert.equal((await later.describe()).groupState, 'Empty')
 })
 
-test('whoever waits when leadership is lost is told to look for the coordinator', async () => {
+test('pending requests fail with NOT_COORDINATOR when leadership is lost', async () => {
   const rig = new GroupRig()
   const { leader, generationId } = await stableGroup(rig, 1)
   rig.log.autoCommit = false
@@ -355,7 +355,7 @@ test('a coordinator that is closed leaves no timer behind', async () => {
   assert.equal((await rig.join({})).errorCode, ErrorCode.COORDINATOR_NOT_AVAILABLE)
 })
 
-test('without the topic of offsets there is no coordinator', async () => {
+test('there is no coordinator without the offsets topic', async () => {
   const rig = new GroupRig({ logs: [] })
   assert.equal((await rig.coordinator.findCoordinator('g')).errorCode, ErrorCode.COORDINATOR_NOT_AVAILABLE)
   assert.equal((await rig.join({})).errorCode, ErrorCode.COORDINATOR_NOT_AVAILABLE)
@@ -385,7 +385,7 @@ test('a sync that the leader repeats does not replace the assignment that is bei
   assert.equal(textOf((await later.sync({ memberId })).assignment), 'first')
 })
 
-test('an assignment that is committed after its generation is over changes nothing', async () => {
+test('an assignment that commits after its generation has ended changes nothing', async () => {
   const rig = new GroupRig()
   const [one] = await rig.form(rig.enter())
   assert.ok(one)
@@ -403,7 +403,7 @@ test('an assignment that is committed after its generation is over changes nothi
   assert.equal((await rig.describe()).groupState, 'CompletingRebalance')
 })
 
-test('what members say of themselves, and what is assigned to them, is bounded', async () => {
+test('member metadata and assignments are limited in size', async () => {
   const rig = new GroupRig()
   const huge = { protocols: [{ name: 'range', metadata: new Uint8Array(1024 * 1024) }] }
   assert.equal((await rig.join(huge)).errorCode, ErrorCode.MESSAGE_TOO_LARGE)
@@ -416,7 +416,7 @@ test('what members say of themselves, and what is assigned to them, is bounded',
   assert.equal(await rig.heartbeat({ memberId }), ErrorCode.REBALANCE_IN_PROGRESS)
 })
 
-test('a client id of any length makes a member id that fits into an answer', async () => {
+test('a client id of any length yields a member id that fits in a response', async () => {
   const rig = new GroupRig()
   rig.clientId = 'ü'.repeat(16_383)
   const [joined] = await rig.form(rig.enter())

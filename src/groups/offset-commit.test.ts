@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { GroupRig } from './testing/group-rig.ts'
 
-test('a topic that the node hears of while it commits takes the right to commit, too', async () => {
+test('ACLs are also checked for a topic that the node learns of during the commit', async () => {
   const rig = new GroupRig({ topics: new Map() })
   await rig.time.settle()
   rig.metadataCaughtUp = () => {

@@ -1,4 +1,4 @@
-// OffsetCommit and TxnOffsetCommit: checks each offset, appends those that are valid as one batch, and answers for all.
+// OffsetCommit and TxnOffsetCommit: validates each offset, appends the valid ones as one batch, and returns a result per partition.
 
 import { NO_EPOCH } from '../base/epoch-table.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
@@ -24,9 +24,9 @@ type RequestPartition = RequestTopic['partitions'][number]
 export interface CommitPath {
   readonly byId: boolean
   readonly isTransactional: boolean
-  /** Checks the member and appends, before it returns. */
+  /** Validates the member and appends, both synchronously. */
   readonly append: (commit: OffsetCommit) => Promise<ErrorCode>
-  /** True refuses the offset with OFFSET_OUT_OF_RANGE. */
+  /** If this returns true, the offset is rejected with OFFSET_OUT_OF_RANGE. */
   readonly isAhead?: ((topic: string, partition: number, offset: number) => boolean) | undefined
 }
 
@@ -48,8 +48,9 @@ export async function commitGroupOffsets(
 }
 
 /**
- * A client may know a new topic before this node does, and clients treat a refusal as final. Without a controller this node may not
- * know that a topic was recreated either, and would drop its offsets when it finds out.
+ * Whether metadata must be refreshed before the commit. A client may know a new topic before this node does, and clients treat a
+ * rejection as final. Without a controller, this node may also have missed that a topic was recreated, and would drop the new offsets
+ * when it finds out.
  */
 export function needsCatchUp(
   { topics }: Pick<OffsetCommitRequest, 'topics'>,
@@ -64,13 +65,13 @@ export function needsCatchUp(
   return !metadata.hasController() || topics.some(isUnknown)
 }
 
-/** False if this node is cut off from the controller. */
+/** Refreshes the metadata. Returns false if this node is cut off from the controller. */
 export async function catchUpForCommit(metadata: GroupMetadataPort): Promise<boolean> {
   const hadController = metadata.hasController()
   return (await metadata.caughtUp()) || hadController
 }
 
-/** Topics are checked in the turn of the append, so a topic's deletion either refuses an offset or covers it. */
+/** Checks topics in the same event loop turn as the append, so a concurrent topic deletion either rejects an offset or deletes it. */
 export async function appendOffsets(
   request: OffsetCommitRequest,
   context: GroupRequestContext,
@@ -87,7 +88,7 @@ export async function appendOffsets(
   const isOfMember = request.generationIdOrMemberEpoch >= 0
   const isOfLink = context.isOfLink === true && !isOfMember
   const offsets: CommittedEntry[] = []
-  /** What each partition is told unless the commit itself fails. */
+  /** The result for each partition, unless the append itself fails. */
   const answers = request.topics.map((topic) => {
     const name = byId ? metadata.topicName(topic.topicId) : topic.name
     const partitions = topic.partitions.map((partition) => {
@@ -123,9 +124,9 @@ export async function appendOffsets(
 }
 
 /**
- * The committed leader epoch, or -1 where it may be another cluster's and would mislead a consumer. A consumer finds no leader while the
- * partition's epoch is below the committed one, and takes an epoch that ends below the offset for a truncation, so it moves back
- * (KIP-320). Without an epoch it trusts the offset.
+ * Returns the leader epoch to store, or -1 if it may come from another cluster and would mislead a consumer. A consumer finds no
+ * leader while the partition's epoch is below the committed one. It also treats an epoch that ends before the offset as a truncation,
+ * and rewinds (KIP-320). Without an epoch it trusts the offset.
  */
 function epochOf(
   topic: string,
@@ -135,7 +136,7 @@ function epochOf(
 ): number {
   const current = metadata.leaderEpoch(topic, partitionIndex) ?? NO_EPOCH
   if (epoch < 0 || epoch > current) return NO_EPOCH
-  // A member has read its records here. The current epoch has not ended, and epoch 0 ends at the log end (`EpochTable.endOf`).
+  // These are safe: a member read from this cluster, the current epoch has no end, and epoch 0 ends at the log end (`EpochTable.endOf`).
   if (isOfMember || epoch === current || epoch === 0) return epoch
   // Tools that copy offsets between clusters commit without a generation, as do consumers that use `assign()`.
   const endOffset = metadata.endOfEpoch(topic, partitionIndex, epoch)
@@ -168,7 +169,7 @@ function refusal(
   if (partitionIndex < 0 || partitionIndex >= (metadata.partitionCount(topic) ?? 0)) {
     return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
   }
-  // Kafka compares the length of the text with a limit of bytes.
+  // Like Kafka, compare the length in characters with a limit in bytes.
   if ((committedMetadata?.length ?? 0) > configs()['offset.metadata.max.bytes']) {
     return ErrorCode.OFFSET_METADATA_TOO_LARGE
   }

@@ -1,10 +1,10 @@
-// OffsetDelete: what a group committed is forgotten partition by partition, but not under a member that reads it.
+// Tests OffsetDelete, which deletes offsets per partition unless a member subscribes to the topic.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { GroupRig } from './testing/group-rig.ts'
 
-test('offsets of a group without members go, one by one, for good', async () => {
+test('offsets of an empty group are deleted individually and durably', async () => {
   const rig = new GroupRig()
   const partition = (partitionIndex: number) => ({ partitionIndex, committedOffset: 7, committedMetadata: null })
   await rig.commit({ topics: [{ name: 't', partitions: [partition(0), partition(1)] }] })
@@ -20,7 +20,7 @@ test('offsets of a group without members go, one by one, for good', async () => 
   assert.equal(await later.deleteOffsets({ t: [1] }), 'GROUP_ID_NOT_FOUND')
 })
 
-test('one that is on its way is deleted with the others', async () => {
+test('an in-flight offset commit is deleted too', async () => {
   const rig = new GroupRig()
   rig.log.autoCommit = false
   const committed = rig.commitOne(5)
@@ -31,7 +31,7 @@ test('one that is on its way is deleted with the others', async () => {
   assert.equal(await rig.fetchOne(), -1)
 })
 
-test('what does not exist is told, partition by partition, once all topics are known here', async () => {
+test('unknown partitions are reported individually, after the metadata has caught up', async () => {
   const rig = new GroupRig()
   await rig.commitOne(5)
   let asked = 0
@@ -53,7 +53,7 @@ test('what does not exist is told, partition by partition, once all topics are k
   assert.equal(await rig.fetchOne(), 5)
 })
 
-test('offsets that a member reads on from stay; others of its group go', async () => {
+test('offsets of subscribed topics are kept, and the other offsets of the group are deleted', async () => {
   const rig = new GroupRig()
   const [member] = await rig.form(rig.enter())
   await rig.sync({ memberId: member!.memberId })

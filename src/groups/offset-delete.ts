@@ -1,4 +1,4 @@
-// OffsetDelete: forgets what a group committed for some partitions, as long as no member reads them.
+// OffsetDelete: deletes a group's committed offsets for some partitions, unless a member subscribes to their topic.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Route } from '../replicated-log/partition-router.ts'
@@ -20,7 +20,7 @@ export async function deleteOffsets(
   const { shard, errorCode } = routeOf()
   if (shard === undefined) return { errorCode, topics: [] }
   const group = shard.group(groupId)
-  // Another node may have taken over, and know it.
+  // Confirm leadership first, because a newer coordinator may know the group.
   if (group === undefined) {
     return { errorCode: (await shard.confirm()) || ErrorCode.GROUP_ID_NOT_FOUND, topics: [] }
   }

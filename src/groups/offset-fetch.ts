@@ -1,5 +1,5 @@
-// OffsetFetch: one group before version 8, several since; chosen partitions, or all; since version 10 topics go by id.
-// With `requireStable`, a partition whose offset an open transaction may change is UNSTABLE_OFFSET_COMMIT, and the client asks again.
+// OffsetFetch, for specific partitions or all of them. Version 8 adds multiple groups, and version 10 topic ids. With
+// `requireStable`, an offset that an open transaction may change yields UNSTABLE_OFFSET_COMMIT, and the client retries.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Route } from '../replicated-log/partition-router.ts'
@@ -20,11 +20,11 @@ interface AskedTopic {
 
 interface Wanted {
   readonly groupId: string
-  /** Undefined: all that is committed. */
+  /** Undefined to fetch all committed offsets. */
   readonly asked: readonly AskedTopic[] | undefined
   readonly byId: boolean
   readonly requireStable: boolean
-  /** Null, and -1, where the caller is no member of a consumer group. */
+  /** The id is null and the epoch -1 if the caller is not a consumer group member. */
   readonly memberId: string | null
   readonly memberEpoch: number
 }
@@ -71,7 +71,7 @@ export async function fetchOffsets(
   const { errorCode, topics } = await fetchGroup(routeOf(groupId), wanted, metadata)
   if (errorCode === ErrorCode.NONE) return { errorCode, topics: topics.map(withoutId) }
   if (apiVersion >= TOP_LEVEL_ERROR_SINCE) return { errorCode, topics: [] }
-  // Version 1 has room for errors only beside partitions.
+  // Version 1 has only per-partition error codes.
   const failed = (asked ?? []).map((topic) => withoutId(fetchTopic(topic, () => absent(errorCode))))
   return { topics: failed }
 }
@@ -88,7 +88,7 @@ async function fetchGroup(
     const exists = metadata.partitionCount(topic) !== undefined
     return exists && id !== undefined && id !== metadata.topicId(topic)
   }
-  // Another topic has the name by now, and these are on their way out; or this node has not heard yet of the one they are of.
+  // On a topic id mismatch, either the topic was recreated and these offsets await deletion, or this node's metadata is stale.
   if (committedOf(shard, groupId, asked).some(isOutlived)) {
     error = (await metadata.caughtUp()) ? shard.unavailable : ErrorCode.COORDINATOR_NOT_AVAILABLE
     if (error !== ErrorCode.NONE) return failedGroup(groupId, error)
@@ -98,7 +98,7 @@ async function fetchGroup(
   const { offsets } = shard
   const isUnstable = (topic: string, partition: number): boolean =>
     requireStable && offsets.isUnstable(groupId, topic, partition)
-  /** Undefined where the group has no offset. */
+  /** Returns undefined if the group has no offset for the partition. */
   const answer = (topic: string | undefined, partition: number) => {
     if (topic === undefined) return absent(ErrorCode.UNKNOWN_TOPIC_ID)
     if (isUnstable(topic, partition)) return absent(ErrorCode.UNSTABLE_OFFSET_COMMIT)
@@ -112,8 +112,8 @@ async function fetchGroup(
 }
 
 /**
- * Kafka's consumers before 3.9 do not expect COORDINATOR_NOT_AVAILABLE here: their `poll` would throw it at the application. On
- * NOT_COORDINATOR they look for the coordinator again, and come back. (Kafka translates it likewise.)
+ * Maps COORDINATOR_NOT_AVAILABLE to NOT_COORDINATOR, as Kafka does. Consumers before 3.9 would throw the former from `poll`, whereas
+ * the latter makes them rediscover the coordinator and retry.
  */
 function failedGroup(groupId: string, error: ErrorCode): FetchedGroup {
   const isExpected = error !== ErrorCode.COORDINATOR_NOT_AVAILABLE
@@ -151,7 +151,7 @@ function allTopics(
   }
   return (
     [...partitions]
-      // By id, a topic that is gone can't be named.
+      // A deleted topic has no id, so omit it from responses that use topic ids.
       .filter(([name]) => ids === undefined || ids.partitionCount(name) !== undefined)
       .map(([name, fetched]) => ({ name, topicId: ids?.topicId(name) ?? '', partitions: fetched }))
   )

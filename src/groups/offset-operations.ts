@@ -1,4 +1,4 @@
-// A shard's offsets in their three stages: appended by this coordinator, pending in a transaction, and committed.
+// A coordinator partition's offsets in their three stages: appended by this coordinator, pending in a transaction, and committed.
 
 import { NO_PRODUCER_ID } from '../records/batch-header.ts'
 import type { TransactionEnd } from '../replicated-log/coordinator-partition.ts'
@@ -9,7 +9,7 @@ import { TransactionalOffsets } from './transactional-offsets.ts'
 
 export class OffsetOperations {
   readonly committed = new CommittedOffsets()
-  /** Only on the coordinator; every replica has the other two stages. */
+  /** Exists only on the coordinator. Every replica has the other two stages. */
   readonly inFlight = new InFlightOffsets()
   readonly #transactional = new TransactionalOffsets()
 
@@ -30,17 +30,17 @@ export class OffsetOperations {
     this.#transactional.clear()
   }
 
-  /** Those with offsets in the log. */
+  /** The groups that have committed or transactional offsets in the log. */
   groups(): Set<string> {
     return new Set([...this.committed.groups(), ...this.#transactional.groups()])
   }
 
-  /** In any stage. */
+  /** Whether the group has offsets in any stage. */
   hasGroup(group: string): boolean {
     return this.committed.has(group) || this.hasPending(group)
   }
 
-  /** Whether the group has offsets that may be committed yet. */
+  /** Whether the group has in-flight or transactional offsets, which may still commit. */
   hasPending(group: string): boolean {
     return this.inFlight.hasGroup(group) || this.#transactional.hasGroup(group)
   }
@@ -57,7 +57,7 @@ export class OffsetOperations {
     )
   }
 
-  /** Returns a test of whether the group has committed a higher offset in this cluster than one that a link brings. */
+  /** Returns a test of whether the group's locally committed offset is ahead of one copied by a cluster link. */
   localLead(group: string): (topic: string, partition: number, offset: number) => boolean {
     const local = new Map<string, number>()
     for (const { topic, partition, entry } of this.latest(group)) {
@@ -66,7 +66,7 @@ export class OffsetOperations {
     return (topic, partition, offset) => (local.get(partitionKey(topic, partition)) ?? -1) > offset
   }
 
-  /** The last record of each of the group's keys, in whichever stage; of all topics, or `only` of some. */
+  /** The latest offset for each of the group's partitions, across all stages, optionally filtered by the topics in `only`. */
   latest(group: string, only?: ReadonlySet<string>): Iterable<CommittedEntry> {
     const committed = this.committed.of(group, only)
     if (!this.hasPending(group)) return committed

@@ -1,5 +1,5 @@
-// Whatever happens to commits and deletions on their way (slow, unknown, cut off, overtaken by a change of leaders): what was
-// acknowledged is there in the end, nothing is there that nobody asked for, and the coordinator knows what its log says.
+// Tests commits and deletions under delays, unknown outcomes, truncation and leader changes. Acknowledged writes survive, no offset
+// appears that was never requested, and the coordinator's state matches its log.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -14,9 +14,9 @@ type Step =
   | { readonly kind: 'commit' | 'delete'; readonly group: GroupId }
   | { readonly kind: 'written' | 'late' | 'topic-deleted' | 'cut-off' | 'taken-over' | 'passed-on' }
 
-/** What one request asked for, in the order of the log, and what its client was told. */
+/** One request, in log order, with the result that its client received. */
 interface Asked {
-  /** -1: deleted. */
+  /** -1 for a deletion. */
   readonly offset: number
   told: 'done' | 'refused' | 'unknown'
 }
@@ -96,7 +96,7 @@ class History {
     await Promise.all(this.#waiting)
   }
 
-  /** The offsets that the group may have, by what its clients were told. */
+  /** The offsets that the group may have, given the responses that its clients received. */
   possible(group: GroupId): Set<number> {
     let possible = new Set([-1])
     for (const { offset, told } of this.#asked.get(group)!) {
@@ -124,7 +124,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   },
 )
 
-test('offsets are what clients were told, and what the log says', async () => {
+test('offsets are consistent with the responses that clients received and with the log', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 25 }), async (steps) => {
       const history = new History()
@@ -138,7 +138,7 @@ test('offsets are what clients were told, and what the log says', async () => {
         assert.ok(possible.has(offsets[i] as number), `${name}: ${offsets[i]} of ${[...possible]}`)
       })
       const listed = (await rig.list()).groups.map(({ groupId }) => groupId)
-      // A group without offsets may be there until the next clean-up.
+      // A group without offsets may remain until the next cleanup.
       const kept = GROUPS.filter((_, i) => offsets[i] !== -1)
       assert.deepEqual(
         kept.filter((name) => !listed.includes(name)),

@@ -1,5 +1,5 @@
-// One partition of `__consumer_offsets`: every replica follows its offsets and group records, and the leader coordinates its groups. This
-// file has what is the same for all types of group: loading, offset commits and deletion.
+// One partition of `__consumer_offsets`. Every replica applies its offset and group records, and the leader coordinates its groups.
+// This file holds what all group types share: loading, offset commits and deletion.
 
 import { assert } from '../base/assert.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
@@ -34,7 +34,7 @@ export interface OffsetCommit extends CommitClaim {
   readonly transaction?: CoordinatorWriteOptions['transaction']
 }
 
-/** The versions of OffsetCommit (KIP-848) and TxnOffsetCommit (KIP-1319) that know GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH. */
+/** The first versions of OffsetCommit (KIP-848) and TxnOffsetCommit (KIP-1319) with GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH. */
 const NEW_ERRORS_SINCE = { plain: 9, transactional: 6 }
 
 export class OffsetsPartition {
@@ -76,12 +76,12 @@ export class OffsetsPartition {
     this.#shard.close()
   }
 
-  /** As CoordinatorPartition.unavailable. */
+  /** NONE if this node is the active coordinator, otherwise the error for clients. See `CoordinatorPartition.unavailable`. */
   get unavailable(): ErrorCode {
     return this.#shard.unavailable
   }
 
-  /** As CoordinatorPartition.confirm. */
+  /** Confirms that this node is still the coordinator. See `CoordinatorPartition.confirm`. */
   confirm(): Promise<ErrorCode> {
     return this.#shard.confirm()
   }
@@ -90,14 +90,14 @@ export class OffsetsPartition {
     return this.host.groups.get(groupId)
   }
 
-  // The APIs. All of them only while `unavailable` is 0.
+  // The API methods below may be called only while `unavailable` is NONE.
 
-  /** Who serves the group's members of the classic protocol. */
+  /** Returns the handler for the group's classic protocol requests. */
   classicProtocol(groupId: string): ClassicProtocol {
     return this.group(groupId)?.classicProtocol ?? this.host.classic
   }
 
-  /** Checks the member and appends in the same turn. Resolves with 0 when the records are committed. */
+  /** Validates the member and appends in the same event loop turn. Resolves with NONE once the records are committed. */
   async commit(commit: OffsetCommit): Promise<ErrorCode> {
     const { groupId, offsets, transaction } = commit
     const { classic } = this.host
@@ -110,7 +110,7 @@ export class OffsetsPartition {
     if (!commit.isTransactional) classic.touch(groupId, commit.memberId)
     const remove = this.offsets.inFlight.add(groupId, offsets, commit.isTransactional)
     const { settled, ended } = this.#shard.append(records, transaction && { transaction })
-    // Not when the client stops waiting: a late commit must find its group, and a deletion must cover it.
+    // Wait for the write to end, not for the request's timeout: a late commit must still find its group, and be covered by a deletion.
     void ended.then(() => {
       remove()
       classic.releaseIfUnused(groupId)
@@ -126,7 +126,7 @@ export class OffsetsPartition {
     }
     const group = this.group(groupId) ?? this.host.classic.create(groupId)
     if (group === undefined) return ErrorCode.POLICY_VIOLATION
-    // A share group has no committed offsets, so it refuses a restore's too.
+    // A share group has no committed offsets, so it rejects commits even from a restore.
     if (commit.isOfRestore && group.type !== 'share') return ErrorCode.NONE
     const error = group.checkCommit(commit, records)
     const isUnknownError = error === ErrorCode.STALE_MEMBER_EPOCH && !knowsNewErrors
@@ -136,7 +136,7 @@ export class OffsetsPartition {
   /** Deletes a group that has no members, with all its offsets. */
   async delete(groupId: string): Promise<ErrorCode> {
     const group = this.group(groupId)
-    // Another node may have taken over, and know it.
+    // Confirm leadership first, because a newer coordinator may know the group.
     if (group === undefined) return (await this.confirm()) || ErrorCode.GROUP_ID_NOT_FOUND
     if (group.isEmpty && group.prepareDeletion !== undefined) {
       const error = (await group.prepareDeletion()) || this.unavailable
@@ -147,12 +147,12 @@ export class OffsetsPartition {
     const offsets = Array.from(this.offsets.latest(groupId), (key) => offsetTombstone(groupId, key))
     const records = [...offsets, ...group.tombstones()]
     const { accepted, settled } = this.#shard.append(records, { key: groupId })
-    // Later requests follow the tombstones in the log.
+    // The group can be removed right away, because later requests follow the tombstones in the log.
     if (accepted) this.host.remove(group, ErrorCode.UNKNOWN_MEMBER_ID)
     return settled
   }
 
-  /** Resolves with 0 when the group has no offsets of these partitions any more. */
+  /** Deletes the group's offsets for these partitions. Resolves with NONE once they are gone. */
   async deleteOffsets(
     groupId: string,
     keys: readonly { readonly topic: string; readonly partition: number }[],
@@ -164,14 +164,14 @@ export class OffsetsPartition {
           this.offsets.isPending(groupId, topic, partition),
       )
       .map((key) => offsetTombstone(groupId, key))
-    // Another node may have taken over, and have some.
+    // Confirm leadership, because a newer coordinator may have offsets for these partitions.
     if (records.length === 0) return this.confirm()
     const { settled, ended } = this.#shard.append(records)
     void ended.then(() => this.host.classic.releaseIfUnused(groupId))
     return settled
   }
 
-  /** As GroupCleanup.dropTopics. */
+  /** Deletes the offsets of deleted topics. See `GroupCleanup.dropTopics`. */
   dropTopics(isGone: IsGone, names?: ReadonlySet<string>): void {
     this.#cleanUp.dropTopics(isGone, names)
   }

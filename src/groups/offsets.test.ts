@@ -1,4 +1,4 @@
-// Committed offsets: who may commit, what a fetch returns, what survives, what goes, and when.
+// Tests committed offsets: who may commit, what a fetch returns, durability, deletion and expiry.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -11,7 +11,7 @@ import { GroupRig, subscription } from './testing/group-rig.ts'
 
 const DAY_MS = 24 * 60 * 60 * 1000
 
-test('an application without a group protocol commits and fetches, over a restart', async () => {
+test('a client without group membership commits and fetches offsets across a restart', async () => {
   const rig = new GroupRig()
   assert.equal(await rig.fetchOne(), -1)
   for (const offset of [5, 3, 8]) assert.equal(await rig.commitOne(offset), 0)
@@ -26,7 +26,7 @@ test('an application without a group protocol commits and fetches, over a restar
   )
 })
 
-test('a commit is answered only when it is committed, and not seen before', async () => {
+test('an offset commit is neither acknowledged nor visible until its record is committed', async () => {
   const rig = new GroupRig()
   await rig.commitOne(1)
   rig.log.autoCommit = false
@@ -39,7 +39,7 @@ test('a commit is answered only when it is committed, and not seen before', asyn
   assert.equal(await rig.fetchOne(), 2)
 })
 
-test('unknown and refused commits are never a success', async () => {
+test('a commit that is rejected or has an unknown outcome never reports success', async () => {
   const rig = new GroupRig()
   rig.log.refuseWith = 'storage-full'
   assert.equal(errorName(await rig.commitOne(1)), 'NOT_COORDINATOR')
@@ -50,7 +50,7 @@ test('unknown and refused commits are never a success', async () => {
   await rig.time.settle()
   rig.log.loseLeadership()
   assert.equal(errorName(await lost), 'NOT_COORDINATOR')
-  // The next leader of the log cut it off: it never counts.
+  // The next leader truncates the record, so it never takes effect.
   rig.log.truncate({ epoch: rig.log.epochs.last, offset: rig.log.highWatermark })
   rig.log.lead()
   await rig.time.settle()
@@ -65,7 +65,7 @@ test('a fetch is not answered from a coordinator that may have been replaced', a
   assert.equal((await rig.describe()).errorCode, ErrorCode.NOT_COORDINATOR)
 })
 
-test('a topic that this node has not heard of yet is asked for before its offsets are refused', async () => {
+test('metadata is refreshed before offsets of an unknown topic are rejected', async () => {
   const rig = new GroupRig({ topics: new Map([['u', 1]]) })
   await rig.time.settle()
   rig.metadataCaughtUp = () => {
@@ -86,7 +86,7 @@ test('a topic that this node has not heard of yet is asked for before its offset
   assert.equal(topics[0]?.partitions[0]?.errorCode, ErrorCode.NONE)
 })
 
-test('members commit in their generation, strangers do not', async () => {
+test('members can commit in their generation, and non-members cannot', async () => {
   const rig = new GroupRig()
   const [one] = await rig.form(rig.enter())
   assert.ok(one)
@@ -103,7 +103,7 @@ test('members commit in their generation, strangers do not', async () => {
   assert.equal(await error({ groupId: 'new', generationIdOrMemberEpoch: 1 }, 8), 'ILLEGAL_GENERATION')
 })
 
-test('each partition is checked by itself', async () => {
+test('each partition is validated separately', async () => {
   const rig = new GroupRig({ configs: { 'offset.metadata.max.bytes': '3' } })
   const partition = (partitionIndex: number, committedMetadata: string | null = null) => ({
     partitionIndex,
@@ -172,7 +172,7 @@ test('every version of commit and fetch, several groups at once, topics by id', 
   }
 })
 
-test('errors of a whole fetch are where each version has room for them', async () => {
+test('a group-level fetch error is reported in the field that each version provides', async () => {
   const rig = new GroupRig()
   rig.log.loseLeadership()
   const topics = [{ name: 't', partitionIndexes: [0] }]
@@ -185,7 +185,7 @@ test('errors of a whole fetch are where each version has room for them', async (
   )
 })
 
-test('a group is deleted with its offsets, those on their way too, once it is empty', async () => {
+test('an empty group is deleted with its offsets, including in-flight ones', async () => {
   const rig = new GroupRig()
   const [one] = await rig.form(rig.enter())
   assert.ok(one)
@@ -227,7 +227,7 @@ test('groups are listed by state and type', async () => {
   assert.deepEqual(await names({ typesFilter: ['consumer'] }), [])
 })
 
-test('a topic that was created anew while nobody coordinated begins without offsets', async () => {
+test('a topic recreated while there was no coordinator starts without offsets', async () => {
   const rig = new GroupRig()
   assert.equal(await rig.commitOne(5), 0)
   rig.log.loseLeadership()
@@ -250,7 +250,7 @@ function recreate(rig: GroupRig, topic: string): void {
   rig.recreated.set(topic, 1)
 }
 
-test('a topic that was created anew has no offsets of the one before, while those can not go either', async () => {
+test('a recreated topic does not inherit the old offsets, even while they cannot be deleted', async () => {
   const rig = new GroupRig()
   assert.equal(await rig.commitOne(1_000), 0)
   rig.log.refuseWith = 'storage-full'
@@ -267,7 +267,7 @@ test('a topic that was created anew has no offsets of the one before, while thos
   assert.equal(rig.log.logEnd.offset, end + 1)
 })
 
-test('what many deletions could not end on a full disk is tried again once, not once for each', async () => {
+test('topic deletions that fail on a full disk share a single retry', async () => {
   const names = Array.from({ length: 100 }, (_, i) => `gone-${i}`)
   const rig = new GroupRig({ topics: new Map(names.map((name) => [name, 1])) })
   const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }]
@@ -289,7 +289,7 @@ test('what many deletions could not end on a full disk is tried again once, not 
   assert.deepEqual((await rig.fetch({ groupId: 'g', topics: null }, 7)).topics, [])
 })
 
-test('nor while their end is being written', async () => {
+test('a recreated topic does not inherit the old offsets while their tombstones are being written', async () => {
   const rig = new GroupRig()
   await rig.commitOne(1_000)
   rig.log.autoCommit = false
@@ -298,7 +298,7 @@ test('nor while their end is being written', async () => {
   assert.equal(await rig.fetchOne(), -1)
 })
 
-test('an offset of another topic of the name is not judged before the metadata has caught up', async () => {
+test('an offset with a different topic id is not treated as stale until the metadata has caught up', async () => {
   const rig = new GroupRig()
   await rig.commitOne(1_000)
   rig.log.loseLeadership()
@@ -307,7 +307,7 @@ test('an offset of another topic of the name is not judged before the metadata h
   rig.log.lead()
   await rig.time.settle()
   assert.equal(await rig.fetchOne(), `error ${ErrorCode.NOT_COORDINATOR}`)
-  // It was this node that had not heard of the topic yet.
+  // The mismatch was caused by this node's stale metadata.
   rig.metadataCaughtUp = () => {
     rig.recreated.delete('t')
     return Promise.resolve(true)
@@ -315,7 +315,7 @@ test('an offset of another topic of the name is not judged before the metadata h
   assert.equal(await rig.fetchOne(), 1_000)
 })
 
-test('the deletion of a topic, heard of late, leaves the offsets of the one after it', async () => {
+test('a late notification of a topic deletion keeps the offsets of the recreated topic', async () => {
   const rig = new GroupRig()
   const id = rig.idOf('t')
   rig.recreated.set('t', 1)
@@ -325,7 +325,7 @@ test('the deletion of a topic, heard of late, leaves the offsets of the one afte
   assert.equal(await rig.fetchOne(), 5)
 })
 
-test('offsets of deleted topics go, also those that were deleted while nobody coordinated', async () => {
+test('offsets of deleted topics are removed, even if there was no coordinator at the time', async () => {
   const rig = new GroupRig()
   const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }]
   await rig.commit({
@@ -344,7 +344,7 @@ test('offsets of deleted topics go, also those that were deleted while nobody co
   assert.deepEqual(await left(later), [])
 })
 
-test('a coordinator whose metadata lags takes no topic for deleted that it has not heard of yet', async () => {
+test('a coordinator with stale metadata does not treat unknown topics as deleted', async () => {
   const rig = new GroupRig()
   await rig.commitOne(1)
   const lagging = new GroupRig({ logs: rig.logs, time: rig.time, topics: new Map() })
@@ -353,7 +353,7 @@ test('a coordinator whose metadata lags takes no topic for deleted that it has n
   const left = async () => (await lagging.fetch({ groupId: 'g', topics: null }, 7)).topics.map(({ name }) => name)
   await rig.time.settle()
   assert.deepEqual(await left(), ['t'])
-  // Not to be told now: asked again.
+  // The catch-up fails, so the coordinator retries.
   answers.shift()?.(false)
   await rig.time.advance(1_000)
   assert.equal(answers.length, 1)
@@ -363,7 +363,7 @@ test('a coordinator whose metadata lags takes no topic for deleted that it has n
   assert.deepEqual(await left(), ['t'])
 })
 
-test('offsets expire with their group, never under a member that subscribes to the topic', async () => {
+test('offsets expire with their group, but never while a member subscribes to the topic', async () => {
   const rig = new GroupRig({ configs: { 'offsets.retention.minutes': String(24 * 60) } })
   const [one] = await rig.form(
     rig.enter({ sessionTimeoutMs: 1_800_000, protocols: [{ name: 'range', metadata: subscription('t') }] }),
@@ -393,7 +393,7 @@ test('offsets expire with their group, never under a member that subscribes to t
   assert.equal((await rig.describe()).errorCode, ErrorCode.GROUP_ID_NOT_FOUND)
 })
 
-test('a commit may bring its own expiry, before version 5', async () => {
+test('a commit can set its own retention time before version 5', async () => {
   const rig = new GroupRig()
   await rig.commitOne(1, { retentionTimeMs: 3_600_000 }, 4)
   const later = new GroupRig({ logs: rig.logs, time: rig.time })
@@ -403,7 +403,7 @@ test('a commit may bring its own expiry, before version 5', async () => {
   assert.equal(await later.fetchOne(), -1)
 })
 
-test('what a client wrote into the topic by itself harms nobody', async () => {
+test('records that a client produced directly to the offsets topic are harmless', async () => {
   const rig = new GroupRig()
   await rig.commitOne(1)
   const value = Uint8Array.of(0, 99, 1, 2, 3)
@@ -417,7 +417,7 @@ test('what a client wrote into the topic by itself harms nobody', async () => {
   assert.deepEqual([await rig.fetchOne(), await later.fetchOne()], [2, 2])
 })
 
-test('a list says that it may lack groups when a coordinator resigns while others are confirmed', async () => {
+test('ListGroups returns an error if one coordinator resigns while others are being confirmed', async () => {
   const logs = [0, 1].map((i) => new ReplicatedLogDouble({ id: asLogId(`offsets-${i}`) }))
   const rig = new GroupRig({ logs })
   assert.equal(await rig.commitOne(1, { groupId: 'a' }), 0)

@@ -1,4 +1,4 @@
-// Kafka's consumers before 3.9 take an answer to OffsetFetch that they do not expect for final: `poll` throws it at the application.
+// Kafka consumers before 3.9 treat an unexpected OffsetFetch error as fatal, and `poll` throws it to the application.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -16,20 +16,20 @@ async function answers(rig: GroupRig): Promise<string[]> {
   return codes.map(errorName)
 }
 
-test('an OffsetFetch whose coordinator misses its majority is one that every consumer tries again', async () => {
+test('OffsetFetch returns an error that every consumer retries when the coordinator has no quorum', async () => {
   const rig = new GroupRig()
   await rig.commitOne(5)
   rig.log.barrier = { kind: 'unknown', reason: 'quorum-lost' }
   for (const error of await answers(rig)) assert.ok(EXPECTED.includes(error), error)
 })
 
-test('likewise where the node has not heard of the topic of offsets, or stops', async () => {
+test('OffsetFetch returns a retriable error when the node does not know the offsets topic or is stopping', async () => {
   for (const error of await answers(new GroupRig({ logs: [] }))) {
     assert.ok(EXPECTED.includes(error), error)
   }
   const rig = new GroupRig()
   rig.coordinator.close()
   for (const error of await answers(rig)) assert.ok(EXPECTED.includes(error), error)
-  // Who commits expects it.
+  // OffsetCommit clients do expect this error.
   assert.equal(await rig.commitOne(5), ErrorCode.COORDINATOR_NOT_AVAILABLE)
 })

@@ -1,12 +1,12 @@
-// Writes that take longer than the coordinator waits (offsets.commit.timeout.ms): a commit that comes late must find its group like
-// any other, and a static member that came back must stay who it is.
+// Tests writes that outlast `offsets.commit.timeout.ms`. A late commit must still find its group, and a returning static member must
+// keep its identity.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode, errorName } from '../protocol/error-codes.ts'
 import { GroupRig, subscription } from './testing/group-rig.ts'
 
-/** The client has given up; the log then takes the offset all the same. */
+/** Commits an offset that reaches the log only after the request has timed out. */
 async function slowCommit(): Promise<GroupRig> {
   const rig = new GroupRig()
   await rig.time.settle()
@@ -21,7 +21,7 @@ async function slowCommit(): Promise<GroupRig> {
   return rig
 }
 
-test('a group whose first commit came late is listed and can be deleted', async () => {
+test('a group whose first commit completed late is listed and can be deleted', async () => {
   const rig = await slowCommit()
   assert.deepEqual(
     (await rig.list()).groups.map(({ groupId }) => groupId),
@@ -31,14 +31,14 @@ test('a group whose first commit came late is listed and can be deleted', async 
   assert.equal(await rig.fetchOne(), -1)
 })
 
-test('an offset that came late goes with its topic, also where the deletion overtakes its commit', async () => {
+test('a late offset commit is deleted with its topic, even if the deletion overtakes it', async () => {
   const rig = await slowCommit()
   rig.deleteTopic('t')
   await rig.time.settle()
   assert.equal(await rig.fetchOne(), -1)
 })
 
-test('a deletion covers commits that are still on their way, though nobody waits for them', async () => {
+test('a deletion covers in-flight commits whose requests have timed out', async () => {
   const rig = new GroupRig()
   await rig.time.settle()
   rig.log.autoCommit = false
@@ -51,7 +51,7 @@ test('a deletion covers commits that are still on their way, though nobody waits
   assert.equal(await rig.fetchOne(), -1)
 })
 
-test('a static member that a new generation has answered keeps its new id, whatever became of the write', async () => {
+test('a static member that has joined a new generation keeps its new id, whatever the outcome of the write', async () => {
   const rig = new GroupRig()
   const a = { groupInstanceId: 'a' }
   const [one, two] = await rig.form(rig.join(a), rig.enter())
@@ -71,7 +71,7 @@ test('a static member that a new generation has answered keeps its new id, whate
   assert.equal(await rig.heartbeat({ ...a, memberId, generationId: 2 }), ErrorCode.NONE)
 })
 
-test('a static member brings a new protocol while nothing is written, and another joins with that one', async () => {
+test('a static member changes its protocol while writes are stalled, and another member joins with that protocol', async () => {
   const rig = new GroupRig()
   const a = { groupInstanceId: 'a', sessionTimeoutMs: 300_000 }
   const range = { name: 'range', metadata: subscription('t') }

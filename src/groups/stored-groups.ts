@@ -1,4 +1,4 @@
-// The committed records of a shard's groups, which every replica keeps, so that it can take over without reading the log again.
+// The committed group records of one coordinator partition. Every replica keeps them, so that it can take over without rereading the log.
 
 import type { LogRecord } from '../records/read.ts'
 import {
@@ -35,7 +35,7 @@ export function encodeOffsetsTopicRecord(record: OffsetsTopicRecord): KeyValue {
   return { key: recordType.encodeKey(group, subject), value: value === null ? null : recordType.encodeValue(value) }
 }
 
-/** Undefined for a record type that is not known here. Throws ProtocolError on a malformed record. */
+/** Returns undefined for an unknown record type. Throws ProtocolError on a malformed record. */
 export function decodeOffsetsTopicRecord(record: Pick<LogRecord, 'key' | 'value'>): OffsetsTopicRecord | undefined {
   const decoded = decodeGroupRecord(record)
   if (decoded.type !== 'other') return decoded

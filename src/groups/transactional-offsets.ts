@@ -1,6 +1,6 @@
-// The offsets that open transactions have written to a shard. They count once their transaction's marker commits them. The later record
-// wins, not the later marker, because that is the record which compaction keeps: so an offset is dropped from here as soon as a later
-// record of its key counts.
+// The offsets that open transactions have written to a coordinator partition. They take effect when a commit marker arrives. The
+// later record wins, not the later marker, because compaction keeps the later record. A pending offset is therefore dropped as soon
+// as a later record for its key takes effect.
 
 import type { CommittedEntry } from './committed-offsets.ts'
 import type { OffsetRecord } from './group-records.ts'
@@ -12,7 +12,7 @@ interface Pending {
 }
 
 export class TransactionalOffsets {
-  /** By group and `partitionKey`, in log order, one for each producer. Nothing in these maps is empty. */
+  /** Pending offsets by group and `partitionKey`, in log order, one per producer. Invariant: no inner map or list is empty. */
   readonly #groups = new Map<string, Map<string, Pending[]>>()
   readonly #producers = new Map<number, Set<Pending>>()
 
@@ -27,12 +27,12 @@ export class TransactionalOffsets {
     this.#producers.set(producerId, (this.#producers.get(producerId) ?? new Set()).add(pending))
   }
 
-  /** A commit outside transactions, or a tombstone, follows all that is pending for its key. */
+  /** Drops all pending offsets for the key of a non-transactional commit or a tombstone, which follows them in the log. */
   supersede(record: OffsetRecord): void {
     for (const pending of this.#of(record)) this.#remove(pending)
   }
 
-  /** Returns the records that count from now on. */
+  /** Ends the producer's transaction, and returns the records that now take effect. */
   end(producerId: number, committed: boolean): OffsetRecord[] {
     const ended = [...(this.#producers.get(producerId) ?? [])]
     for (const pending of ended) {
@@ -55,7 +55,7 @@ export class TransactionalOffsets {
     return this.#groups.keys()
   }
 
-  /** In log order for each key. */
+  /** Yields the group's pending offsets, in log order for each key. */
   *of(group: string): Generator<CommittedEntry, void, void> {
     for (const ofKey of this.#groups.get(group)?.values() ?? []) {
       for (const { record } of ofKey) {

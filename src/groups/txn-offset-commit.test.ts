@@ -47,7 +47,7 @@ async function open(configs: Record<string, string> = {}) {
   return { rig, port, commit, end, stable }
 }
 
-test('an offset is unstable from its append until its marker, and counts only if that commits', async () => {
+test('an offset is unstable from its append until its marker, and takes effect only on commit', async () => {
   const { rig, commit, end, stable } = await open()
   rig.log.autoCommit = false
   const appended = commit(1, 10)
@@ -111,7 +111,7 @@ test('a pending offset keeps its key and its group from expiring', async () => {
   assert.deepEqual([await stable(), (await rig.list()).groups], [-1, []])
 })
 
-test('a classic group takes commits without a member, and while its rebalance completes', async () => {
+test('a classic group accepts transactional commits without a member id, and during CompletingRebalance', async () => {
   const { rig, commit } = await open()
   const { memberId } = (await rig.form(rig.enter()))[0]!
   assert.equal(await commit(1, 1, {}, 0), 'NONE')
@@ -119,7 +119,7 @@ test('a classic group takes commits without a member, and while its rebalance co
   assert.equal(await commit(1, 1, { memberId, generationIdOrMemberEpoch: 0 }), 'ILLEGAL_GENERATION')
 })
 
-test('the member is checked after the join, in the error codes of its version', async () => {
+test('the member is validated after the partition joins the transaction, with error codes for its version', async () => {
   const { rig, port, commit, stable } = await open()
   const claim = { memberId: 'a', generationIdOrMemberEpoch: 2 }
   assert.deepEqual(

@@ -1,5 +1,6 @@
-// TxnOffsetCommit: the group's partition of `__consumer_offsets` joins the transaction like any other, and then takes the offsets as a
-// transactional batch. The member is checked after the join, in the turn of the append, because a rebalance may happen in between.
+// TxnOffsetCommit: the group's partition of `__consumer_offsets` is added to the transaction like any other, and the offsets are
+// appended as a transactional batch. The member is validated only at the append, because a rebalance may happen while the partition
+// is added.
 
 import { Level } from '../base/format-level.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
@@ -86,7 +87,7 @@ async function appendInTransaction(
   const append: ReplicatedLog['append'] = (batch, options) => {
     const result = appender.appendForCoordinator(batch, { ...options, join })
     if (result.kind !== 'refused') return result
-    // The other refusals are retriable, in codes that only Produce has.
+    // The other errors are retriable, but their codes are valid only for Produce.
     const isFenced = result.error === ErrorCode.INVALID_PRODUCER_EPOCH
     refusal = isFenced ? result.error : ErrorCode.COORDINATOR_NOT_AVAILABLE
     return { kind: 'rejected', reason: 'fenced-epoch' }

@@ -1,4 +1,4 @@
-// The destination's feature level, as far as it decides what a link may send. A level never falls.
+// Tracks the destination's feature level, which decides what a link may send. The level never decreases.
 
 import { Level } from '../base/format-level.ts'
 import type { Cluster } from '../client/cluster.ts'

@@ -13,7 +13,7 @@ type Choice = Pick<LinkOptions, 'includesTopic' | 'selection'>
 export class LinkCompletion {
   readonly #choice: Choice
   #isComplete = false
-  /** Earlier links chose other topics, so promoted topics are theirs. Ends when this link has a linked topic. */
+  /** True if earlier links selected other topics, so the promoted topics are theirs. Cleared once this link has a linked topic. */
   #isNewChoice: boolean | undefined
 
   constructor(choice: Choice) {
@@ -24,7 +24,7 @@ export class LinkCompletion {
     return this.#isComplete
   }
 
-  /** Returns `isComplete`. */
+  /** Updates the state from the destination's link metadata. Returns `isComplete`. */
   note({ topics, reports }: LinkStates, sourceClusterId: string): boolean {
     const { includesTopic, selection = '' } = this.#choice
     const own = topics.filter((link) => link.sourceClusterId === sourceClusterId && includesTopic(link.name))

@@ -13,7 +13,7 @@ interface Part {
   problems: readonly LinkProblem[]
   /** Why the last round ended early. */
   failure: string | undefined
-  /** The source's state at this time was copied, apart from `problems`. */
+  /** When the source was last read for a completed copy, apart from the items in `problems`. */
   copied: { readonly monotonicMs: number; readonly text: string } | undefined
 }
 
@@ -22,7 +22,7 @@ export class LinkProblems {
   readonly #log: Logger
   readonly #skipped = new Map<ProblemKind, LinkProblem>()
   readonly #parts = new Map<ProblemKind, Part>()
-  /** Since when topic discovery fails. It runs most often, so it is the first to notice a lost source. */
+  /** Since when topic discovery has been failing. It runs most often, so it is the first to notice a lost source. */
   #outage: { readonly sinceMs: number; readonly reason: string } | undefined
 
   constructor(clock: Clock, log: Logger) {
@@ -30,12 +30,12 @@ export class LinkProblems {
     this.#log = log
   }
 
-  /** The link copies this kind, so it counts as missing until a round has ended. */
+  /** Declares that the link copies this kind of metadata, so it is reported as missing until a round completes. */
   expect(kind: ProblemKind): void {
     this.#partOf(kind)
   }
 
-  /** A round has read the source at `asOfMs` (monotonic; -Infinity: not all of it yet). Logs the problems that are new. */
+  /** Records a round that read the source at `asOfMs` (monotonic, or -Infinity if it has not read everything yet). Logs new problems. */
   copied(kind: ProblemKind, problems: readonly LinkProblem[], asOfMs: number): void {
     const part = this.#partOf(kind)
     const known = new Set(part.problems.map((problem) => JSON.stringify(problem)))
@@ -52,7 +52,7 @@ export class LinkProblems {
     part.copied = { monotonicMs: asOfMs, text: isoTimeOf(Math.floor(atMs / 1000) * 1000) }
   }
 
-  /** The operator has left this kind out with `option`. */
+  /** Records that the operator excluded this kind of metadata with the command-line `option`. */
   skipped(kind: ProblemKind, option: string): void {
     const problem = { kind, severity: 'warning', name: null, message: `not copied (${option})` } as const
     this.#skipped.set(kind, problem)

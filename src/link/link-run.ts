@@ -23,7 +23,7 @@ const DISCOVERY_MS_MAX = 10_000
 const OFFSETS_INTERVAL_MS = 1_000
 /** How long group offsets wait for the records that were written before them. */
 const OFFSETS_WAIT_MS = 5_000
-/** A group that the destination can't take is tried again in the next round. */
+/** How long a round retries a group that the destination rejects. The next round tries again. */
 const GROUP_RETRY_MS = 1_000
 const CHECK_INTERVAL_MS = 1_000
 const POLL_MS = 100
@@ -48,7 +48,7 @@ export class LinkRun {
   #unreadableGroups = new Map<string, string>()
   /** The groups with offsets in linked topics, as last read. */
   #knownGroups = new Set<string>()
-  /** The first round of discovery, which claims the topics, is under way. */
+  /** True during the first round of discovery, which claims the topics. */
   #isStarting = true
   #isReportDue = false
   #isOver = false
@@ -89,7 +89,7 @@ export class LinkRun {
     }
   }
 
-  /** Whether it is waiting for a response that brings the copy forward. The request timeout bounds that. */
+  /** Whether the link is waiting for a response that advances the copy. The request timeout bounds the wait. */
   get isBusy(): boolean {
     return this.#isStarting || this.copier.isWriting
   }
@@ -132,7 +132,7 @@ export class LinkRun {
       this.#waiting.wake()
       this.copier.close()
       this.offsets.close()
-      // Without this the lease expires, a little later.
+      // Best effort: if the release fails, the lease expires a little later.
       const released = Promise.all([this.writer.report(0), isDraining || this.#storeProblems(0)]).catch(
         (error: unknown) => this.#warn('release its topics', error),
       )
@@ -168,18 +168,18 @@ export class LinkRun {
 
   async #storeProblems(leaseMs: number): Promise<void> {
     const { clusterId, isStandingBy } = this.#discovery
-    // The process that has taken over knows better. After a failover, the last report says what was missing.
+    // A process that has taken over has the current problems. After a failover, the last report must keep showing what was missing.
     if (clusterId === undefined || isStandingBy || this.completion.isComplete) return
     if (this.level.has(Level.LINK_REPORTS)) await this.#reports.write(clusterId, this.#allProblems(), leaseMs)
   }
 
   /**
-   * An offset may stand for output in other partitions, so it waits for the records that were acknowledged before it was read. Under
-   * greater lag it is copied anyway, since a group without any offset would skip or repeat far more after a failover.
+   * A committed offset may imply output in other partitions, so it waits for the records that were acknowledged before it was read.
+   * If the lag is too high it is copied anyway, since a group without any offset would skip or repeat far more after a failover.
    */
   async #copyOffsets(): Promise<void> {
     const { source } = this.#options
-    // Taken first: a generation that is claimed later must not write these offsets over its predecessor's newer ones.
+    // Snapshot the partitions first: a generation claimed later must not write these offsets over its predecessor's newer ones.
     const { partitions } = this.copier
     if (partitions.length === 0) return
     this.problems.expect('group')
@@ -191,7 +191,7 @@ export class LinkRun {
         else unreadable.set(group, unreadableReason(error))
       },
     })
-    // A node that lost a group may have failed to return what its successor has returned.
+    // A group may have failed at its former coordinator and still have been read from the new one.
     for (const { group } of committed) unreadable.delete(group)
     this.#noteUnread(committed, unreadable, unlisted)
     const readMs = source.env.clock.monotonicMs()

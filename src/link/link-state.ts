@@ -12,7 +12,7 @@ import * as messages from '../protocol/messages/link.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import { type LinkedTopic, LinkError } from './link-types.ts'
 
-/** Topics and partitions in one request. */
+/** The maximum number of topics, partitions and configs in one request. */
 const REQUEST_WEIGHT_MAX = 2_000
 
 const UNUSED_FIELDS = {
@@ -62,7 +62,7 @@ export function readLinkStates(destination: Cluster, { includePartitions = true 
   })
 }
 
-/** Takes one change per topic. Returns the refusals by topic name. */
+/** Applies at most one change per topic. Returns the errors by topic name. */
 export async function alterLinks(
   destination: Cluster,
   changes: readonly AskedChange[],

@@ -1,4 +1,4 @@
-// What a link, a promotion and a failover are given, and what they report.
+// The options and results of a link, a promotion and a failover.
 
 import type { LinkProblem, SourceProblem } from '../base/link-report.ts'
 import type { TopicLink } from '../base/topic-link.ts'
@@ -14,13 +14,13 @@ export interface LinkedTopic extends TopicLink {
   readonly partitionCount: number
 }
 
-/** How a topic of the source is to look in the destination. */
+/** The settings that a source topic should have in the destination. */
 export interface TopicPlan {
-  /** Used when the topic is created; -1: the destination's default. */
+  /** Used when the topic is created. -1 selects the destination's default. */
   readonly replicationFactor: number
-  /** All overrides. Others are removed, except those for which `isLocalConfig` holds. */
+  /** The complete set of overrides. Any others are removed, except those for which `isLocalConfig` holds. */
   readonly configs: Readonly<Record<string, string>>
-  /** Configs of the source that do not apply here, each with the reason. */
+  /** Source configs that do not apply in the destination, each with the reason. */
   readonly dropped?: readonly string[]
 }
 
@@ -28,27 +28,27 @@ export interface LinkOptions {
   readonly source: Cluster
   readonly destination: Cluster
   readonly log: Logger
-  /** Topics that the source calls internal are never offered. */
+  /** Selects the topics to link. Never called for topics that the source marks as internal. */
   readonly includesTopic: (name: string) => boolean
   /** Identifies `includesTopic`: equal for every run of the same command. */
   readonly selection?: string
   readonly includesGroup: (groupId: string) => boolean
-  /** False: the source's groups are not even listed. Default: true. */
+  /** If false, the source's groups are not even listed. Default: true. */
   readonly copiesGroups?: boolean
-  /** By name; a text says why the topic can't be linked. Topics that are left out are asked for again. */
+  /** Returns a plan for each topic by name, or a string that says why it cannot be linked. Topics left out are requested again. */
   readonly planTopics: (topics: readonly TopicInfo[]) => Promise<ReadonlyMap<string, TopicPlan | string>>
-  /** The memory for records of partitions that can't be written. Default: 256 MiB. */
+  /** The memory limit for records of partitions that cannot be written. Default: 256 MiB. */
   readonly parkedBytesMax?: number
   readonly bytesPerSecondMax?: number | undefined
 }
 
 export interface LinkProgress {
-  /** Since this process started. */
+  /** Counted since this process started. */
   readonly copiedBytes: number
   readonly copiedRecords: number
   /** The topics that this process copies, as of now. */
   readonly topics: readonly LinkedTopic[]
-  /** Chosen topics that this process does not copy, or whose partitions or configs it can't follow, with the reason. */
+  /** Selected topics that this process does not copy, or whose partitions or configs it cannot follow, with the reason. */
   readonly skippedTopics: ReadonlyMap<string, string>
   readonly promotedTopics: number
   /** The number of groups whose offsets are copied. */
@@ -56,7 +56,7 @@ export interface LinkProgress {
   readonly skippedGroups: ReadonlyMap<string, string>
   /** Everything that is stale or left out, except stopped partitions. */
   readonly problems: readonly LinkProblem[]
-  /** All topics are promoted, and nothing more is copied. */
+  /** True once all topics are promoted and nothing more is copied. */
   readonly isComplete: boolean
 }
 
@@ -76,37 +76,37 @@ export type FailoverOptions = Pick<LinkOptions, 'destination' | 'includesTopic'>
 export interface Obstacle {
   readonly kind: 'written' | 'open-transaction' | 'consumed' | 'behind' | 'stopped' | 'not-linked'
   readonly topic: string
-  /** Null: the whole topic. */
+  /** Null if the obstacle concerns the whole topic. */
   readonly partition: number | null
-  /** Without the topic and the partition. */
+  /** Does not repeat the topic and the partition. */
   readonly message: string
 }
 
 export interface Promotion {
-  /** With their last reports, which after a failover tell what may be missing. */
+  /** The promoted topics with their last progress reports, which after a failover show what may be missing. */
   readonly promoted: readonly LinkedTopic[]
   readonly alreadyPromoted: readonly LinkedTopic[]
-  /** Chosen topics of the source that were never linked. */
+  /** Selected source topics that were never linked. */
   readonly notLinked: readonly string[]
-  /** What changed in the source between the last check and the promotion, and is therefore missing here. */
+  /** Changes in the source between the last check and the promotion, which the destination therefore lacks. */
   readonly late: readonly Obstacle[]
-  /** Transactions that were open in the copy. */
+  /** Transactions that were open in the copy and have been aborted. */
   readonly aborted: readonly (TopicPartition & { readonly transactions: number })[]
   readonly groups: number
-  /** Groups whose offsets here are not the source's, with the reason. */
+  /** Groups whose offsets in the destination are not the source's, with the reason. */
   readonly skippedGroups: ReadonlyMap<string, string>
-  /** What else differs from the source: after a failover, as the link last reported it. */
+  /** Other differences from the source. After a failover, these are from the link's last report. */
   readonly problems: readonly SourceProblem[]
   /** Topics that are not writable yet, with the reason. */
   readonly unfinished: ReadonlyMap<string, string>
 }
 
-/** The operator has to act; the message says how. */
+/** An error that the operator must fix. The message says how. */
 export class LinkError extends Error {
   override readonly name: string = 'LinkError'
 }
 
-/** The topics are still linked. */
+/** Thrown when a promotion cannot start yet. The topics are still linked. */
 export class PromotionRefused extends LinkError {
   override readonly name = 'PromotionRefused'
   readonly obstacles: readonly Obstacle[]
@@ -117,7 +117,7 @@ export class PromotionRefused extends LinkError {
   }
 }
 
-/** Some topics are not writable yet. The others are promoted. */
+/** Thrown when some topics are not writable yet. The others are promoted. */
 export class PromotionUnfinished extends LinkError {
   override readonly name = 'PromotionUnfinished'
   readonly result: Promotion
@@ -128,6 +128,6 @@ export class PromotionUnfinished extends LinkError {
   }
 }
 
-/** Whether the error comes from a cluster or its configuration, and not from a defect. */
+/** Whether the error comes from a cluster or its configuration, and not from a bug. */
 export const isOperatingError = (error: unknown): error is Error =>
   [LinkError, KafkaError, RequestError, ClientError].some((type) => error instanceof type)

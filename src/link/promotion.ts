@@ -23,7 +23,7 @@ import { lastingObstacles, SourceWatch } from './switchover/source-watch.ts'
 
 const NOTHING_COPIED = { groups: 0, skippedGroups: new Map<string, string>(), notLinked: [], late: [], problems: [] }
 
-/** Makes the topics writable as they are, without the source. */
+/** Makes the topics writable in their current state, without contacting the source. */
 export async function failover(options: FailoverOptions): Promise<Promotion> {
   const { topics: links, reports } = await chosenLinks(options)
   const released = await releaseTopics(
@@ -44,7 +44,7 @@ export async function promote(options: PromoteOptions): Promise<Promotion> {
   const { source, destination } = options
   const { topics: links } = await chosenLinks(options)
   const alreadyPromoted = inPhase(links, LinkPhase.promoted)
-  // An interrupted run has checked these already.
+  // Finish the topics that an interrupted run had already checked.
   const resumed = await releaseTopics(destination, inPhase(links, LinkPhase.promoting))
   const linked = inPhase(links, LinkPhase.linked)
   if (linked.length === 0) return finished({ ...NOTHING_COPIED, ...resumed, alreadyPromoted })
@@ -82,7 +82,7 @@ async function drainAndRelease(
     const { sourceClusterId } = linked[0]!
     const problems = summarize(drain.problems).map((one) => ({ sourceClusterId, ...one }))
     const released = await releaseTopics(options.destination, linked)
-    // Only the source could fence its producers, and the link never writes to it.
+    // Check for late writes, because only the source could fence its producers and the link never writes to it.
     const late = await changes().catch((error: unknown) => {
       const reason = messageOfError(error)
       options.log.warn('the topics are promoted, but the source could not be checked for late writes', { reason })

@@ -6,7 +6,7 @@ import { LinkAction } from '../protocol/messages/link.ts'
 import { alterLinks } from './link-state.ts'
 import type { LinkOptions } from './link-types.ts'
 
-/** An unchanged report is repeated this often within its lease. */
+/** An unchanged report is rewritten this many times per lease. */
 const REPORTS_PER_LEASE = 3
 
 export class ReportWriter {
@@ -17,7 +17,7 @@ export class ReportWriter {
     this.#options = options
   }
 
-  /** Needs `Level.LINK_REPORTS`. A lease of 0 says that the process ends. Throws as `alterLinks` does. */
+  /** Needs `Level.LINK_REPORTS`. A lease of 0 means that the process is exiting. Throws as `alterLinks` does. */
   async write(sourceClusterId: string, all: readonly LinkProblem[], leaseMs: number): Promise<void> {
     const { destination, selection = '' } = this.#options
     const problems = summarize(all)

@@ -1,4 +1,4 @@
-// Names also come from manifests, and so from the bucket: one that leads elsewhere must not get any further.
+// Validates object names. Names also come from manifests in the bucket, so one that would escape the store's root must be rejected.
 
 import { isObjectName } from '../base/object-name.ts'
 import { ObjectStoreError } from './object-store.ts'

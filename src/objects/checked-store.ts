@@ -1,6 +1,6 @@
-// A store that is written to only after it has shown that it does what Chronik relies on: it returns what was written, whole and in ranges,
-// reports a missing object as missing, and lists objects. Reads and deletions never wait for the check, since they must work on a store
-// that is read-only or full.
+// An object store that accepts writes only after a check has shown that it does what Chronik relies on: it returns what was written,
+// in full and in ranges, reports a missing object as missing, and lists objects. Reads and deletions never wait for the check, since
+// they must work on a store that is read-only or full.
 
 import type { Env } from '../env/env.ts'
 import { objectBody } from './object-body.ts'
@@ -9,9 +9,12 @@ import { type ByteRange, type ObjectBody, type ObjectList, type ObjectStore, Obj
 export interface CheckedStoreOptions {
   readonly store: ObjectStore
   readonly env: Pick<Env, 'clock' | 'random'>
-  /** How the names of probe objects begin: within what the caller writes anyway, since credentials may be limited to that. */
+  /**
+   * Name prefix of probe objects. It should lie under a prefix that the caller writes to anyway, since credentials may be limited to
+   * that.
+   */
   readonly probePrefix?: string | undefined
-  /** What the store has been seen to do that works, but that an operator should know of. */
+  /** Returns observed store behaviour that is tolerated but that an operator should know about. */
   readonly warnings?: () => readonly string[]
   readonly abortAbandonedUploads?: (folder: string) => Promise<number>
 }
@@ -22,7 +25,7 @@ const PROBE_ID = /^[0-9a-f]{32}$/
 const PROBE_BYTES = 1000
 /** A probe of this age was left by a process that died during its check. */
 const LEFT_PROBE_MS = 24 * 3_600_000
-/** Of an existing object that serves as the probe of a read-only check. */
+/** Size limits for an existing object to serve as the probe of a read-only check. */
 const SAMPLE_BYTES = { min: 3, max: 4 * 1024 * 1024 }
 const SAMPLES_MAX = 3
 
@@ -66,7 +69,7 @@ export class CheckedStore implements ObjectStore {
     }
   }
 
-  /** See s3-abandoned-uploads.ts. A directory store has none. */
+  /** See s3-abandoned-uploads.ts. Returns 0 for a directory store, which has no multipart uploads. */
   async abortAbandonedUploads(folder: string): Promise<number> {
     return (await this.#options.abortAbandonedUploads?.(folder)) ?? 0
   }
@@ -103,7 +106,7 @@ export class CheckedStore implements ObjectStore {
       await this.#checkRanges(name, bytes)
       await this.#checkMissing(`${name}-missing`)
     } finally {
-      // A store that keeps everything loses nothing, so this does not fail the check.
+      // A failed deletion loses no data, so it only produces a warning.
       await this.#store.delete([name, ...left.map((one) => one.name)]).catch((error: unknown) => {
         if (!(error instanceof ObjectStoreError)) throw error
         warnings.push(`objects can not be deleted, so expired data may stay: ${error.message}`)
@@ -123,7 +126,7 @@ export class CheckedStore implements ObjectStore {
     }
   }
 
-  /** One range inside the object, and one that reaches beyond its end. */
+  /** Verifies two range reads: one inside the object, and one that extends past its end. */
   async #checkRanges(name: string, whole: Uint8Array): Promise<void> {
     const third = Math.floor(whole.length / 3)
     const ranges = [
@@ -155,7 +158,7 @@ export class CheckedStore implements ObjectStore {
 const isCode = (error: unknown, code: ObjectStoreError['code']): boolean =>
   error instanceof ObjectStoreError && error.code === code
 
-/** Callers must not take a missing or damaged probe for an object of theirs. */
+/** Converts the error so that callers cannot mistake a missing or corrupt probe for one of their own objects. */
 function failedCheck(error: unknown, consequence: string): unknown {
   if (!(error instanceof ObjectStoreError)) return error
   const code = error.code === 'unavailable' ? error.code : 'refused'

@@ -1,4 +1,4 @@
-// Lists the files below a directory as a bucket lists its objects: by their whole names, page by page.
+// Lists the files under a directory the way a bucket lists its objects: by full name, page by page.
 
 import { isObjectName } from '../base/object-name.ts'
 import { type Disk, DiskError } from '../env/disk.ts'
@@ -20,13 +20,13 @@ export async function listDirectory(disk: Disk, wanted: Wanted): Promise<ObjectL
   return { objects, more: false }
 }
 
-/** `below`: '' or the name of a directory with a slash behind it. */
+/** `below` is '' or a directory name with a trailing slash. */
 async function* walk(disk: Disk, wanted: Wanted, below: string): AsyncIterable<ListedObject> {
   const { root, prefix, after } = wanted
   const entries = await disk.list(`${root}/${below}`.replace(/\/$/, '')).catch(noneIfGone)
-  // With the slash behind them, directories stand where the names of their objects do.
+  // The trailing slash makes a directory sort where the names of its objects do.
   const names = entries
-    // Such as .unfinished, and lost+found, which only root may read.
+    // Skips entries such as .unfinished and lost+found, which only root may read.
     .filter(({ name }) => isObjectName(name))
     .map(({ name, kind }) => `${below}${name}${kind === 'directory' ? '/' : ''}`)
     .toSorted((a, b) => (a < b ? -1 : 1))

@@ -1,4 +1,4 @@
-// The directory store on a real disk and on a simulated one, whose power fails.
+// Tests the directory store on a real disk and on a simulated disk with power failures.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -29,7 +29,7 @@ objectStoreContract('simulated directory', (body) => {
   return simulation.settle(env.disk.makeDirectory('/store').then(() => body(new DirectoryStore('/store', env, PAGES))))
 })
 
-test('an object that was written outlives a power cut, and no other is seen in parts', async () => {
+test('a written object survives a power failure, and no partial object is ever visible', async () => {
   const outcomes = new Set<string>()
   for (let seed = 1; seed <= 60; seed++) {
     const simulation = new Simulation(seed)
@@ -70,7 +70,7 @@ test('an object that was written outlives a power cut, and no other is seen in p
   assert.deepEqual([...outcomes].toSorted(), ['0', '1', '2', '3'])
 })
 
-test('a directory that is not there is no empty store', async () => {
+test('a missing directory is not treated as an empty store', async () => {
   const simulation = new Simulation(1)
   const env = simulation.host('a').boot()
   const store = new DirectoryStore('/mnt/store', env)
@@ -86,7 +86,7 @@ test('a directory that is not there is no empty store', async () => {
   )
 })
 
-test('what a node left that ended while it wrote goes after a day', async () => {
+test('temporary files left by a node that died during a write are removed after a day', async () => {
   const simulation = new Simulation(1)
   const host = simulation.host('a')
   const { disk, clock, random } = host.boot()
@@ -106,7 +106,7 @@ test('what a node left that ended while it wrote goes after a day', async () => 
   )
 })
 
-test('an error of the disk that a body is read from is no error of the store', async () => {
+test('a disk error while reading the body is not reported as a store error', async () => {
   const directory = await temporaryDirectory()
   try {
     const store = new DirectoryStore(directory.path, nodeEnv())
@@ -117,7 +117,7 @@ test('an error of the disk that a body is read from is no error of the store', a
   }
 })
 
-/** A store at /mnt/store whose disk the test can replace parts of. */
+/** A store at /mnt/store, with a disk whose methods the test can override. */
 function withDisk(
   change: (disk: Disk) => Partial<Disk>,
   body: (store: DirectoryStore, env: Env) => Promise<void>,
@@ -143,7 +143,7 @@ test('a file system that is unmounted during a write is not replaced by a local 
     },
   ))
 
-test('a listing during which the file system is unmounted is no listing', () =>
+test('a listing fails if the file system is unmounted while it runs', () =>
   withDisk(
     (disk) => ({
       list: async (path) => {

@@ -1,5 +1,5 @@
-// A bucket in a local directory, or in one that nodes share over NFS. An object is written under another name, made durable, and then
-// gets its own; so nobody ever sees a part of one, whenever the power fails.
+// An object store in a local directory, or in one that nodes share over NFS. An object is written under a temporary name, synced and
+// then renamed, so a partial object is never visible, even after a power failure.
 
 import { assert } from '../base/assert.ts'
 import { type Disk, DiskError, type DiskFile } from '../env/disk.ts'
@@ -19,14 +19,14 @@ import {
 } from './object-store.ts'
 import { readPiece } from './object-body.ts'
 
-/** No word of a name begins with a dot, so no object is in there. */
+/** Directory for temporary files. It cannot clash with an object, because no segment of an object name begins with a dot. */
 const UNFINISHED = '.unfinished'
-/** Nobody writes one object for so long: who did was ended. */
+/** No write takes this long, so an older temporary file was left by a process that died. */
 const UNFINISHED_MS_MAX = 24 * 3_600_000
 const SWEEP_INTERVAL_MS = 6 * 3_600_000
-/** File systems round times, and a write takes a while. */
+/** Clock differences below this are ignored, because file systems round timestamps and a write takes time. */
 const CLOCKS_AGREE_MS = 10_000
-/** Another node may remove a directory that just became empty, whenever this one is about to use it. */
+/** Rename attempts. Another node may remove a directory that has just become empty while this node is about to use it. */
 const NAMING_TRIES = 10
 
 const PERMISSIONS_ADVICE =
@@ -42,7 +42,7 @@ export class DirectoryStore implements ObjectStore {
   /** How far the clock of the file server is ahead of ours, as of the last sweep; 0 while they agree. */
   #aheadMs = 0
 
-  /** `root`: absolute. It must be there: a directory that was to be mounted and is not would else be filled on the wrong disk. */
+  /** `root` must be absolute and must already exist. If it were created, a missing mount would send objects to the wrong disk. */
   constructor(
     root: string,
     env: Pick<Env, 'disk' | 'clock' | 'random'>,
@@ -72,7 +72,7 @@ export class DirectoryStore implements ObjectStore {
         await this.#giveName(unfinished, name)
         await this.#confirm(name, body.bytes)
       } catch (error) {
-        // What can't be removed either is swept later.
+        // If the removal fails too, a later sweep deletes the file.
         await this.#remove(unfinished).catch(() => {})
         throw error
       }
@@ -126,7 +126,7 @@ export class DirectoryStore implements ObjectStore {
         after,
         pageObjects: this.#pageObjects,
       })
-      // If the file system went away meanwhile, the listing lacks what was not visited yet.
+      // If the file system was unmounted meanwhile, the listing is incomplete.
       await this.#checkRoot()
       const aheadMs = this.#aheadMs
       return { objects: objects.map((one) => ({ ...one, modifiedMs: one.modifiedMs - aheadMs })), more }
@@ -153,7 +153,7 @@ export class DirectoryStore implements ObjectStore {
         await this.#checkRoot()
         await this.#disk.makeDirectory(directories[0]!)
         await this.#disk.rename(unfinished, `${this.#root}/${name}`)
-        // A new directory is durable once the one above it is, so each of them is synced, whoever made it.
+        // A new directory is durable only once its parent is synced, so sync every ancestor, whichever node created it.
         for (const directory of directories) await this.#disk.syncDirectory(directory)
         return
       } catch (error) {
@@ -178,7 +178,7 @@ export class DirectoryStore implements ObjectStore {
     }
   }
 
-  /** The directories of an object that was the last one there. */
+  /** Removes the parent directories of a deleted object that are now empty. */
   async #removeEmpty(name: string): Promise<void> {
     for (const parent of parentsOf(name).slice(0, -1)) {
       try {
@@ -190,7 +190,10 @@ export class DirectoryStore implements ObjectStore {
     }
   }
 
-  /** Removes what processes left that died while writing. `fresh` was just created, so its time is the file server's present. */
+  /**
+   * Removes temporary files of processes that died while writing. `fresh` was just created, so its mtime is the file server's current
+   * time.
+   */
   async #sweep(fresh: string): Promise<void> {
     if (this.#clock.monotonicMs() < this.#sweepAtMs) return
     const serverMs = await this.#disk.modifiedMs(fresh)
@@ -217,12 +220,12 @@ export class DirectoryStore implements ObjectStore {
     )
   }
 
-  /** `whatMissing`: what it means that something is not there, but for the root itself. */
+  /** Runs `work` and maps disk errors to ObjectStoreError. `whatMissing` is the code for a missing path other than the root. */
   async #doing<T>(what: string, work: () => Promise<T>, whatMissing: ObjectStoreErrorCode = 'unavailable'): Promise<T> {
     try {
       return await work()
     } catch (error) {
-      // A body that is read from a disk may fail as well, and is no affair of the store.
+      // Reading the body from a disk may fail too, but that is not a store error.
       if (!(error instanceof DiskError) || !`${error.path}/`.startsWith(`${this.#root}/`)) throw error
       if (error.code === 'ENOENT') await this.#checkRoot()
       const advice = error.code === 'EACCES' ? PERMISSIONS_ADVICE : ''
@@ -236,8 +239,8 @@ export class DirectoryStore implements ObjectStore {
 }
 
 /**
- * A node's journal may be on the same disk, and its syncs wait behind what the system has to write then: all of a segment at once would
- * hold up producers for a quarter of a second.
+ * Sync interval while writing an object. The node's journal may share the disk, and its syncs queue behind dirty pages: flushing a
+ * whole segment at once would stall producers for a quarter of a second.
  */
 const SYNCED_BYTES = 4 * PIECE_BYTES
 
@@ -249,7 +252,7 @@ async function copyTo(file: DiskFile, body: ObjectBody): Promise<void> {
   }
 }
 
-/** Of an object, the nearest first; the last is '', the root. */
+/** Returns the parent directories of an object, nearest first. The last is '', the root. */
 function parentsOf(name: string): readonly string[] {
   const words = name.split('/')
   return words.map((_, i) =>

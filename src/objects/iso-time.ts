@@ -1,11 +1,11 @@
-// Times as S3 writes and reads them, from and to milliseconds since 1970.
+// Converts between S3's timestamp formats and milliseconds since the Unix epoch.
 
 import { parsePointInTime } from '../base/point-in-time.ts'
 
 const DAY_MS = 86_400_000
 const DAYS_OF_400_YEARS = 146_097
 
-/** `2013-05-24T00:00:00.000Z` */
+/** Formats a timestamp as `2013-05-24T00:00:00.000Z`. */
 export function isoTimeOf(timeMs: number): string {
   const days = Math.floor(timeMs / DAY_MS)
   const inDayMs = timeMs - days * DAY_MS
@@ -18,13 +18,13 @@ export function isoTimeOf(timeMs: number): string {
   )
 }
 
-/** Also of the headers of HTTP, `Tue, 27 Mar 2007 19:36:42 GMT`. Undefined for what is no time. */
+/** Parses an ISO timestamp or an HTTP date (`Tue, 27 Mar 2007 19:36:42 GMT`). Returns undefined if the text is invalid. */
 export function readTime(text: string | undefined): number | undefined {
   const parsed = parsePointInTime(text ?? '', { nowMs: undefined, offsetMs: () => 0 })
   return parsed.ok ? parsed.timeMs : undefined
 }
 
-/** Counts from the first of March, so that the day of a leap year is the last: the calendar then repeats itself every 400 years. */
+/** Converts days since 1970 to a date. Years start on 1 March, so that the leap day comes last; the calendar repeats every 400 years. */
 function dateOf(days: number): { year: number; month: number; day: number } {
   const shifted = days + 719_468
   const era = Math.floor(shifted / DAYS_OF_400_YEARS)

@@ -1,4 +1,4 @@
-// A folder of a bucket as a store of its own: who has it names objects in it, and reaches nothing beside it.
+// Exposes one folder of a bucket as a store. Names are relative to the folder, and nothing outside it is reachable.
 
 import { type ByteRange, type ObjectBody, type ObjectList, type ObjectStore } from './object-store.ts'
 
@@ -6,7 +6,7 @@ export class ObjectFolder implements ObjectStore {
   readonly #store: ObjectStore
   readonly #path: string
 
-  /** `path`: words with a slash between them. */
+  /** `path` is a slash-separated folder path, without a trailing slash. */
   constructor(store: ObjectStore, path: string) {
     this.#store = store
     this.#path = `${path}/`

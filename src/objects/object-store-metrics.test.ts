@@ -1,4 +1,4 @@
-// What is counted of the requests to an object store.
+// Tests the request metrics of the object store.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import { objectBody } from './object-body.ts'
 import { MeteredStore, ObjectStoreMetrics } from './object-store-metrics.ts'
 import { SimS3 } from './testing/sim-s3.ts'
 
-test('requests are counted with their outcome, their bytes and their time', async () => {
+test('requests are counted with their outcome, bytes and duration', async () => {
   const simulation = new Simulation(1)
   const s3 = new SimS3(simulation)
   const env = simulation.host('node').boot()

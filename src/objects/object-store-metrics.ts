@@ -1,4 +1,4 @@
-// Counts what a node asks of its object store, whatever kind it is. Retries within a request are not seen from here: its time has them.
+// Metrics for requests to any kind of object store. Retries are not counted separately, but are included in a request's duration.
 
 import { SECONDS } from '../base/metrics/buckets.ts'
 import type { Histogram } from '../base/metrics/histogram.ts'
@@ -6,7 +6,7 @@ import type { Counter, Labelled, Metrics } from '../base/metrics/registry.ts'
 import type { Clock } from '../env/env.ts'
 import { type ByteRange, type ObjectBody, type ObjectList, type ObjectStore, ObjectStoreError } from './object-store.ts'
 
-/** Made by every node, so that its metrics are there before it has a store. */
+/** Every node creates this, so that the metrics are registered before it has a store. */
 export class ObjectStoreMetrics {
   readonly requests: Labelled<Counter>
   readonly bytes: Labelled<Counter>

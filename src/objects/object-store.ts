@@ -1,25 +1,24 @@
-// A bucket, as the rooms above see it: whole objects by name, which are written once and never changed. S3 and what speaks it, a local
-// directory and a simulated store implement it; one contract suite passes on all.
+// The object store interface that higher modules use: named objects that are written once and never changed. It is implemented for
+// S3-compatible stores, a local directory and the simulator, and all of them pass one contract suite.
 
 export interface ObjectStore {
   /**
-   * Writes a new object. Resolves only after the store has shown that it holds an object of this name and size; nobody sees a part of it
-   * before. Retries on its own while that may help.
-   * The name must be new: where an answer was lost, the same bytes may be written again. Fails with ObjectStoreError, and with
-   * whatever `body.read` fails with.
+   * Writes a new object. Resolves only after the store has confirmed an object of this name and size; a partial object is never
+   * visible. Retries transient failures. The name must be new, because the same bytes may be written again after a lost response.
+   * Fails with ObjectStoreError, or with any error from `body.read`.
    */
   put(name: string, body: ObjectBody): Promise<void>
   /**
-   * Part of an object, or all of it: at most `GET_BYTES_MAX`. Fewer bytes come only where the object ends, and none where the range is
-   * empty or begins there. They are the caller's alone.
+   * Reads a range or the whole object, at most `GET_BYTES_MAX`. The result is shorter than the range only at the end of the object,
+   * and empty if the range is empty or starts at the end. The caller owns the returned buffer.
    */
   get(name: string, range?: ByteRange): Promise<Uint8Array>
-  /** Those that are not there are no error. */
+  /** Deletes objects. Missing objects are ignored. */
   delete(names: readonly string[]): Promise<void>
   /**
-   * Names that begin with `prefix`: some of them, and whether there are more, which follow after the last one. Some stores go on rightly
-   * only where the prefix is empty or ends with a slash. The order is that of the names, but for stores that put what is in a directory
-   * before its neighbours (`a/b` before `a-b`).
+   * Returns one page of the objects whose names begin with `prefix`. For the next page, pass the last name as `after`. Some stores
+   * paginate correctly only if the prefix is empty or ends with a slash. Names are sorted, except that some stores list a directory's
+   * contents before its siblings (`a/b` before `a-b`).
    */
   list(prefix: string, after?: string): Promise<ObjectList>
 }
@@ -27,8 +26,8 @@ export interface ObjectStore {
 export interface ObjectBody {
   readonly bytes: number
   /**
-   * Exactly these bytes, at most `PIECE_BYTES` of them at a time. Called in order, and again from an earlier place where a part has to be
-   * sent once more. The chunks are not changed afterwards.
+   * Returns exactly the requested range, which is at most `PIECE_BYTES` long. Ranges are requested in order, but start again from an
+   * earlier position when a part is resent. The returned chunks must not be modified afterwards.
    */
   read(range: ByteRange): Promise<readonly Uint8Array[]>
 }
@@ -47,21 +46,22 @@ export interface ObjectList {
 export interface ListedObject {
   readonly name: string
   readonly bytes: number
-  /** By this machine's clock, also where that of the store differs: an age is this, taken from the present time. */
+  /** Modification time, adjusted to this machine's clock if the store's differs, so that the age is the local time minus this. */
   readonly modifiedMs: number
 }
 
-/** What one `get` holds in memory at most: larger objects are read in ranges. */
+/** The most bytes that one `get` returns. Larger objects must be read in ranges. */
 export const GET_BYTES_MAX = 64 * 1024 * 1024
-/** Of one answer to `list`. */
+/** The most objects in one `list` response. */
 export const PAGE_OBJECTS = 1000
-/** What a `put` holds in memory of its body. */
+/** The most bytes of its body that a `put` holds in memory. */
 export const PIECE_BYTES = 1024 * 1024
 
 /**
- * `not-found`: no such object. `refused`: the store does not let this node do it, or its settings are wrong: a person must look.
- * `unavailable`: it did not answer in time or asked to be left alone, also after retries: to be tried again later. `corrupt`: the bytes
- * that came are not those that were written.
+ * `not-found`: no such object.
+ * `refused`: access is denied or the configuration is wrong; an operator must act.
+ * `unavailable`: the store timed out or throttled the request, even after retries; try again later.
+ * `corrupt`: the bytes received differ from those written.
  */
 export type ObjectStoreErrorCode = 'not-found' | 'refused' | 'unavailable' | 'corrupt'
 

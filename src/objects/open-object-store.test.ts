@@ -1,4 +1,4 @@
-// From the settings of a node to its store, and where its keys come from.
+// Tests how a node's configs select its object store and its credentials.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -33,7 +33,7 @@ async function opened(texts: Texts, env: Env): Promise<ObjectStore> {
   return store
 }
 
-test('settings that do not go together are refused with what to do', () => {
+test('incompatible configs are rejected with advice on how to fix them', () => {
   const refused = (texts: Texts, why: RegExp): void =>
     assert.match(validateBrokerConfigs(Object.entries(texts)) ?? 'taken', why)
   refused({ 'chronik.object.store': 'bucket' }, /s3:\/\/bucket\/prefix or file/)
@@ -54,7 +54,7 @@ test('settings that do not go together are refused with what to do', () => {
   assert.equal(validateBrokerConfigs(Object.entries({ ...S3, ...KEYS })), undefined)
 })
 
-test('AWS is told apart from what else speaks S3', () => {
+test('AWS is distinguished from other S3-compatible stores', () => {
   const place = { bucket: 'bucket', prefix: '' }
   const aws = { 'chronik.object.store': 's3://bucket', 'chronik.s3.region': 'eu-west-1', ...KEYS }
   const there = s3OptionsOf(configsOf(aws), place)
@@ -65,7 +65,7 @@ test('AWS is told apart from what else speaks S3', () => {
   assert.deepEqual([other.isInPath, other.checksum], [true, 'md5'])
 })
 
-test('objects lie where the settings say, encrypted as they say', async () => {
+test('objects are stored at the configured location, with the configured encryption', async () => {
   const simulation = new Simulation(1)
   const s3 = new SimS3(simulation)
   const env = simulation.host('node').boot()
@@ -91,7 +91,7 @@ test('objects lie where the settings say, encrypted as they say', async () => {
   )
 })
 
-test('keys in a file are read again when the store refuses the old ones', async () => {
+test('a credentials file is read again when the store rejects the old keys', async () => {
   const simulation = new Simulation(1)
   const s3 = new SimS3(simulation)
   const env = simulation.host('node').boot()
@@ -118,7 +118,7 @@ test('keys in a file are read again when the store refuses the old ones', async 
   )
 })
 
-test('an address that hands out keys is asked again before they expire', async () => {
+test('a credentials endpoint is queried again before the keys expire', async () => {
   const simulation = new Simulation(1)
   const s3 = new SimS3(simulation)
   const host = simulation.host('node')
@@ -158,7 +158,7 @@ test('an address that hands out keys is asked again before they expire', async (
       await later(6)
       await store.list('')
       assert.equal(asked.length, 6)
-      // Those that it has go on until they expire.
+      // The cached keys stay in use until they expire.
       isBroken = true
       await later(57)
       await store.list('')

@@ -1,4 +1,4 @@
-// Makes the store that the settings of a node name. What speaks S3 is loaded by nodes that have a bucket, and by no others.
+// Creates the object store that a node's configs specify. The S3 modules are loaded only on nodes that use a bucket.
 
 import { type ObjectStoreConfigs, parseObjectStore } from '../base/config/object-store-configs.ts'
 import { DiskError } from '../env/disk.ts'
@@ -16,7 +16,8 @@ const IGNORED_RANGE =
 export type ObjectStoreEnv = Pick<Env, 'clock' | 'timers' | 'random' | 'disk' | 'outgoingHttp'>
 
 /**
- * Undefined: the node has none. It asks the store nothing. Fails with ObjectStoreError where a file that the settings name can't be read.
+ * Returns undefined if no store is configured. Sends no request to the store. Fails with ObjectStoreError if a configured file cannot
+ * be read.
  */
 export async function openObjectStore(
   configs: ObjectStoreConfigs,
@@ -58,7 +59,7 @@ export function s3OptionsOf(
     region,
     bucket,
     prefix,
-    // No certificate is for a bucket whose name has dots.
+    // AWS's wildcard certificate does not cover bucket names with dots, so those use path-style addressing.
     isInPath: addressing === 'auto' ? !isAws || bucket.includes('.') : addressing === 'path',
     checksum: checksum === 'auto' ? (isAws ? 'crc32c' : 'md5') : checksum,
     headers: headersOf({

@@ -8,7 +8,7 @@ import { elementOf, elementsOf } from './s3-xml.ts'
 /** Far longer than an upload takes. Aborting a live one loses nothing: its put fails, and is repeated. */
 const AGE_MS_MIN = 24 * 3_600_000
 const LIST_BYTES_MAX = 4 * 1024 * 1024
-/** Of one sweep; the next sweep finds the rest. */
+/** Listing pages per sweep. The next sweep handles the rest. */
 const PAGES_MAX = 10
 
 /**
@@ -39,7 +39,7 @@ export async function abortAbandonedUploads(client: S3Client, folder: string): P
       const doing = `abort the multipart upload of ${name}`
       const outcome = await client.trySend({ doing, method: 'DELETE', name, query: { uploadId } })
       if ('status' in outcome) aborted++
-      // Another node may have been first.
+      // Another node may have aborted the upload first.
       else if (!['NoSuchUpload', 'NoSuchKey'].includes(outcome.reason)) throw outcome.error
     }
     if (elementOf(xml, 'IsTruncated') !== 'true') break

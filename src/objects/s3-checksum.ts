@@ -1,5 +1,5 @@
-// The checksums that go with what is written. The store compares the one that it knows, and refuses what came otherwise; the other is kept
-// with the object, and compared by who reads all of it.
+// Checksums sent with uploads. The store verifies the kind that it supports and rejects a mismatch. A CRC32C is also stored with the
+// object, and verified when the whole object is read.
 
 import { createHash } from 'node:crypto'
 import { crc32c } from '../base/crc32c.ts'
@@ -12,11 +12,11 @@ export const CRC_HEADER = 'x-amz-meta-crc32c'
 
 export interface S3Checksum {
   readonly crc32c: string
-  /** What the store is told. */
+  /** The request headers that carry the checksum to the store. */
   readonly headers: Readonly<Record<string, string>>
 }
 
-/** Reads all of the range. */
+/** Computes the checksums of a range, which requires reading all of it. */
 export async function checksumOf(body: ObjectBody, range: ByteRange, kind: S3Options['checksum']): Promise<S3Checksum> {
   const md5 = kind === 'md5' ? createHash('md5') : undefined
   let crc = 0
@@ -30,14 +30,14 @@ export async function checksumOf(body: ObjectBody, range: ByteRange, kind: S3Opt
   return { crc32c: text, headers }
 }
 
-/** As S3 writes it. */
+/** Formats a CRC32C as S3 expects it: big-endian, in base64. */
 export function crc32cText(crc: number): string {
   const bytes = Buffer.alloc(4)
   bytes.writeUInt32BE(crc)
   return bytes.toString('base64')
 }
 
-/** Piece by piece, so that no more than one is in memory. */
+/** Yields the range piece by piece, so that at most one piece is in memory. */
 export async function* chunksOf(body: ObjectBody, range: ByteRange): AsyncIterable<Uint8Array> {
   for (let from = range.from; from < range.to; from += PIECE_BYTES) {
     yield* await readPiece(body, { from, to: Math.min(from + PIECE_BYTES, range.to) })

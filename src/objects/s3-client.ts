@@ -1,4 +1,4 @@
-// Sends requests to one bucket: signs them, and repeats those that may get through later.
+// Sends requests to one S3 bucket, signing them and retrying transient failures.
 
 import type { Env } from '../env/env.ts'
 import { NetError } from '../env/network.ts'
@@ -13,25 +13,25 @@ import { encodedPath, encodedQuery, sha256, signedHeaders, type S3Keys, UNSIGNED
 import { isDocument, rootOf } from './s3-xml.ts'
 
 export interface S3Request {
-  /** For errors, such as `read a/b`. */
+  /** Describes the operation in error messages, for example `read a/b`. */
   readonly doing: string
   readonly method: NonNullable<OutgoingRequest['method']>
-  /** Of the object, without the prefix; absent: the bucket itself. */
+  /** The object name without the configured prefix. If absent, the request addresses the bucket itself. */
   readonly name?: string
   readonly query?: Readonly<Record<string, string>>
-  /** By lower-case name. */
+  /** Keyed by lower-case header name. */
   readonly headers?: Readonly<Record<string, string>>
-  /** Text is signed; of a body in pieces, the checksum in the headers is. */
+  /** A string body is signed directly. For a streamed body, only its checksum header is signed. */
   readonly body?: string | OutgoingBody
   readonly range?: ByteRange
   readonly bytesMax?: number
   /** The root element of a successful response, which must be there from its opening to its closing tag. */
   readonly result?: string
-  /** What else is wrong with a response whose status says success, as a clause. The request is then retried. */
+  /** Validates a success response further. Returns a clause that describes the defect, if any; the request is then retried. */
   readonly defectOf?: (answer: OutgoingAnswer) => Promise<string | undefined> | string | undefined
-  /** How long the store may be silent. */
+  /** Idle timeout: the longest time without progress from the store. */
   readonly pauseMs?: number
-  /** It is not worth a second try. */
+  /** Disables retries. */
   readonly isTriedOnce?: boolean
 }
 
@@ -42,14 +42,14 @@ const PAUSE_MS = 15_000
 const UPLOAD_BYTES_PER_MS_MIN = 32
 const ERROR_BYTES_MAX = 64 * 1024
 const TRIES_MAX = 8
-/** An answer tells its time in whole seconds, and takes a while to come. */
+/** Clock differences below this are ignored, because the Date header has whole seconds and a response takes time to arrive. */
 const CLOCKS_AGREE_MS = 10_000
-/** No further try begins after that, but for the first few: a single lost answer may take most of it. */
+/** No retry starts after this time, except within the first `TRIES_MIN` attempts, since one lost response may use up most of it. */
 const PATIENCE_MS = 60_000
 const TRIES_MIN = 3
 const BACKOFF_MS = { soon: 100, slowly: 500 }
 const BACKOFF_MS_MAX = 20_000
-/** Others are asked first whether they want so much, since they may refuse it. */
+/** Uploads of at least this size send `Expect: 100-continue`, so that the store can reject them before the body is sent. */
 const ASKED_BYTES_MIN = 1024 * 1024
 
 /** Content-Range decides, not the status alone: `rclone serve s3` sends a range with status 200. */
@@ -64,7 +64,7 @@ export class S3Client {
   readonly #keys: KeySource
   readonly #host: string
   readonly #origin: string
-  /** What the clock of the store is ahead of ours, where that matters. */
+  /** How far the store's clock is ahead of ours. Stays 0 until the store rejects a request for clock skew. */
   #skewMs = 0
   /**
    * How long the store may seem silent during an upload. Socket buffers and proxies hide the progress of megabytes, so this doubles
@@ -81,26 +81,26 @@ export class S3Client {
     this.#origin = `${protocol}//${this.#host}`
   }
 
-  /** By the clock of the store, as far as it is known. */
+  /** The current time by the store's clock, as far as its skew is known. */
   get nowMs(): number {
     return this.#env.clock.nowMs() + this.#skewMs
   }
 
-  /** What the clock of the store was ahead of ours by an answer that has just come; 0 where they agree or it does not say. */
+  /** How far the store's clock is ahead of ours, going by a fresh response's Date header. 0 if the clocks agree or there is no header. */
   aheadMs({ headers }: OutgoingAnswer): number {
     const nowMs = this.#env.clock.nowMs()
     const aheadMs = (readTime(headers['date']) ?? nowMs) - nowMs
     return Math.abs(aheadMs) < CLOCKS_AGREE_MS ? 0 : aheadMs
   }
 
-  /** Resolves with an answer of success. Fails with ObjectStoreError, and with what the body fails with. */
+  /** Resolves with a success response. Fails with ObjectStoreError, or with any error from reading the body. */
   async send(request: S3Request): Promise<OutgoingAnswer> {
     const outcome = await this.trySend(request)
     if ('status' in outcome) return outcome
     throw outcome.error
   }
 
-  /** As `send`, but refusals are told. */
+  /** Like `send`, but returns a failure instead of throwing it. */
   async trySend(request: S3Request): Promise<OutgoingAnswer | S3Refusal> {
     const deadline = new Deadline(this.#env.clock, PATIENCE_MS)
     for (let tries = 1; ; tries++) {
@@ -164,7 +164,7 @@ export class S3Client {
   async #refusalOf(answer: OutgoingAnswer, request: S3Request): Promise<S3Refusal | undefined> {
     const { doing, method, name, result } = request
     const { status } = answer
-    // An object may contain anything, also what looks like an error.
+    // An object's content is arbitrary and may look like an S3 error.
     const isObject = method === 'GET' && name !== undefined
     const xml = isObject ? '' : new TextDecoder().decode(answer.body)
     if (status < 200 || status >= 300 || rootOf(xml) === 'Error') {
@@ -177,7 +177,7 @@ export class S3Client {
     return defect === undefined ? undefined : refusalOfDefect(status, defect, doing)
   }
 
-  /** Undefined: it would be refused again. */
+  /** Returns the delay before the next attempt, or undefined if a retry would not help. */
   async #waitMs(refusal: S3Refusal, keys: S3Keys, tries: number): Promise<number | undefined> {
     const { retry, afterMs, storeTimeMs, isAboutKeys } = refusal
     if (isAboutKeys === true) return (await this.#keys.renew(keys)) ? 0 : undefined

@@ -1,17 +1,17 @@
-// Deletes many objects with few requests where the store can do that, and one by one elsewhere.
+// Deletes objects in bulk (DeleteObjects) if the store supports it, and one by one otherwise.
 
 import { createHash } from 'node:crypto'
 import type { S3Client } from './s3-client.ts'
 import { BAD_RESPONSE } from './s3-errors.ts'
 import { deletionOf, elementOf, elementsOf } from './s3-xml.ts'
 
-/** As many as S3 takes. */
+/** S3's limit on keys per DeleteObjects request. */
 const AT_ONCE = 1000
 const SINGLE_AT_A_TIME = 8
 
 export class S3Deletion {
   readonly #client: S3Client
-  /** Undefined until it was tried. */
+  /** Whether the store supports bulk deletion. Undefined until it has been tried. */
   #isBulkKnown: boolean | undefined
 
   constructor(client: S3Client) {
@@ -23,12 +23,12 @@ export class S3Deletion {
       const some = names.slice(from, from + AT_ONCE)
       const left = some.length > 1 ? await this.#deleteTogether(some) : some
       await this.#deleteSingly(left)
-      // Otherwise the store would have refused single ones as well.
+      // The bulk request was rejected but single deletions worked, so the store lacks bulk deletion.
       if (left === some && some.length > 1) this.#isBulkKnown ??= false
     }
   }
 
-  /** Those that are still to be deleted. */
+  /** Tries a bulk deletion, and returns the names that still have to be deleted. */
   async #deleteTogether(names: readonly string[]): Promise<readonly string[]> {
     if (this.#isBulkKnown === false) return names
     const { prefix } = this.#client.options
@@ -38,7 +38,7 @@ export class S3Deletion {
       method: 'POST',
       query: { delete: '' },
       body,
-      // Most stores ask for this one, whatever others they know.
+      // Most stores require Content-MD5 here, even if they support other checksums.
       headers: { 'content-md5': createHash('md5').update(body).digest('base64') },
       bytesMax: 1024 * AT_ONCE,
       result: 'DeleteResult',
@@ -48,7 +48,7 @@ export class S3Deletion {
       throw outcome.error
     }
     this.#isBulkKnown = true
-    // The answer names those that it could not delete; by itself, each is tried again, or says why not.
+    // The response lists the keys that failed. Each is retried singly, which either succeeds or reports the reason.
     const refused = elementsOf(new TextDecoder().decode(outcome.body), 'Error')
     const keys = new Set(refused.map((error) => elementOf(error, 'Key')))
     const left = names.filter((name) => keys.has(`${prefix}${name}`))

@@ -1,4 +1,4 @@
-// What answers that are none of success mean, and what is done about them.
+// Tests how S3 error responses are classified and handled.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -23,7 +23,7 @@ const answer = (status: number, text: string, headers = {}): SimAnswer => ({
 const error = (code: string, more = ''): string =>
   `<?xml version="1.0" encoding="UTF-8"?>\n<Error><Code>${code}</Code><Message>it &amp; that</Message>${more}</Error>`
 
-test('refusals are told apart', () => {
+test('error responses are classified', () => {
   const meanings: readonly [number, string, ObjectStoreErrorCode, S3Refusal['retry']][] = [
     [404, error('NoSuchKey'), 'not-found', 'never'],
     [404, '', 'unavailable', 'soon'],
@@ -50,7 +50,7 @@ test('refusals are told apart', () => {
   assert.match(moved.error.message, /set chronik\.s3\.region=there/)
 })
 
-/** A store whose answers to some requests are the test's. */
+/** Runs against a store whose responses to selected requests are supplied by the test. */
 async function answering(
   change: (asked: string, count: number) => SimAnswer | undefined,
   body: (world: { readonly s3: SimS3; readonly simulation: Simulation }) => Promise<void>,
@@ -72,7 +72,7 @@ test("the store's own error is passed on, without control characters", () => {
   assert.match(told.message, /AccessDenied, no kms:Decrypt \[2J \(status 403, request id R1\); check/)
 })
 
-test('a store is left alone for as long as it says', () =>
+test('the client backs off for as long as Retry-After says', () =>
   answering(
     (_, count) => (count === 1 ? answer(503, error('SlowDown'), { 'retry-after': '7' }) : undefined),
     async ({ s3, simulation }) => {
@@ -81,7 +81,7 @@ test('a store is left alone for as long as it says', () =>
     },
   ))
 
-test('an upload that fails under a status of success is completed again', () =>
+test('a multipart completion that fails with a success status is retried', () =>
   answering(
     (asked, count) => (asked === 'POST uploadId' && count < 6 ? answer(200, error('InternalError')) : undefined),
     async ({ s3, simulation }) => {
@@ -91,7 +91,7 @@ test('an upload that fails under a status of success is completed again', () =>
     },
   ))
 
-test('of many that are deleted, those that the store names are deleted by themselves', () =>
+test('keys that a bulk deletion reports as failed are deleted singly', () =>
   answering(
     (asked) => {
       const refused = '<Error><Key>b</Key><Code>InternalError</Code></Error>'
@@ -105,7 +105,7 @@ test('of many that are deleted, those that the store names are deleted by themse
     },
   ))
 
-test('a part of another length or place than was asked for is not taken', () =>
+test('a range response with the wrong length or position is rejected', () =>
   answering(
     (asked) => (asked === 'GET ' ? answer(206, 'abc', { 'content-range': 'bytes 2-5/10' }) : undefined),
     async ({ s3, simulation }) => {
@@ -116,7 +116,7 @@ test('a part of another length or place than was asked for is not taken', () =>
     },
   ))
 
-test('an answer that is no XML of S3 does no harm', () => {
+test('a response that is not S3 XML does no harm', () => {
   const { error: told } = refusalOf(
     answer(400, '<Error><Code>New&#x110000;&constructor;&#65;</Code></Error>'),
     READ,
@@ -124,11 +124,11 @@ test('an answer that is no XML of S3 does no harm', () => {
   )
   assert.equal(told.message, 'read a: New&#x110000;&constructor;A (status 400)')
   assert.deepEqual(elementsOf('<A>1</A><A>2</A><A>3', 'A'), ['1', '2'])
-  // Where each of them was looked through to the end, this took an hour.
+  // Scanning to the end for each unclosed tag would take an hour.
   assert.deepEqual(elementsOf('<Contents>'.repeat(1_600_000), 'Contents'), [])
 })
 
-test('a large object is written once there are keys again', () =>
+test('a large object is written once credentials are available again', () =>
   answering(
     () => undefined,
     async ({ s3, simulation }) => {

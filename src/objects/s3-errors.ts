@@ -8,7 +8,7 @@ import type { S3Options } from './s3-options.ts'
 import { elementOf } from './s3-xml.ts'
 
 export interface S3Refusal {
-  /** S3's error code, that of the network, or `BAD_RESPONSE`. */
+  /** S3's error code, a network error code, or `BAD_RESPONSE`. */
   readonly reason: string
   readonly error: ObjectStoreError
   /** `at-once`: the client can correct the cause. `slowly`: the store asks for fewer requests. */
@@ -17,11 +17,11 @@ export interface S3Refusal {
   readonly afterMs?: number | undefined
   /** The store's time, if it refused the request for clock skew. */
   readonly storeTimeMs?: number | undefined
-  /** Renewed credentials may be accepted. */
+  /** True if a retry with renewed credentials may succeed. */
   readonly isAboutKeys?: boolean
 }
 
-/** The status said success, but the response did not bear it out. */
+/** The failure reason for a response that has a success status but invalid content. */
 export const BAD_RESPONSE = 'BadResponse'
 
 type Place = Pick<S3Options, 'bucket' | 'endpoint' | 'region'>
@@ -30,7 +30,7 @@ interface Meaning {
   readonly code: ObjectStoreErrorCode
   readonly retry?: S3Refusal['retry']
   readonly isAboutKeys?: boolean
-  /** Follows the store's own error. */
+  /** Advice for the operator, appended to the store's own error message. */
   readonly advice?: (place: Place, xml: string, bucketRegion?: string) => string
 }
 
@@ -89,7 +89,7 @@ function wrongRegion({ bucket, region }: Place, xml: string, told?: string): str
   return `bucket ${bucket} is not in region ${region}: correct chronik.s3.region or chronik.s3.endpoint${where}`
 }
 
-/** Of a response whose status or body is an error. */
+/** Classifies a response whose status or body indicates an error. */
 export function refusalOf(
   answer: OutgoingAnswer,
   { doing, method }: { readonly doing: string; readonly method: string },
@@ -124,9 +124,9 @@ export function serverText(text: string): string {
   return text.slice(0, FOREIGN_TEXT_MAX).replaceAll(/\p{C}+/gu, ' ')
 }
 
-/** For a response without an error code, such as every response to HEAD. */
+/** Derives an error code for a response that has none, such as every response to HEAD. */
 function reasonOf(status: number, method: string, text: string): string {
-  // A bare 404 to a GET may come from a load balancer without a backend. Callers act on `not-found`, so that needs S3's own word.
+  // A bare 404 to a GET may come from a load balancer without a backend. Callers act on `not-found`, so it requires S3's own error code.
   if (status === 404 && text === '' && (method === 'HEAD' || method === 'DELETE')) return 'NoSuchKey'
   if (status === 403) return 'AccessDenied'
   if (status === 416) return 'InvalidRange'
@@ -141,13 +141,13 @@ function meaningOf(status: number, text: string): Meaning {
   return isTransient ? { code: 'unavailable', retry: 'soon' } : { code: 'refused' }
 }
 
-/** Of a response with a status of success that is truncated, or is not what S3 sends. */
+/** Builds the failure for a success response that is truncated or malformed. */
 export function refusalOfDefect(status: number, defect: string, doing: string): S3Refusal {
   const text = `${doing}: the store's response has status ${status}, but ${serverText(defect)}`
   return { reason: BAD_RESPONSE, error: new ObjectStoreError('unavailable', text), retry: 'soon' }
 }
 
-/** Of a request that got no response. */
+/** Classifies the network error of a request that got no response. */
 export function refusalOfNetwork(error: NetError, doing: string, { endpoint }: Place): S3Refusal {
   const { code, message } = error
   if (/CERT|UNABLE_TO/.test(code)) {

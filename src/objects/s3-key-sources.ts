@@ -1,4 +1,4 @@
-// Reads keys from a file as AWS's own tools have it, and from the addresses that hand them out inside of a cloud.
+// Reads S3 credentials from an AWS-style credentials file, or from a cloud's credentials endpoint.
 
 import { DiskError } from '../env/disk.ts'
 import type { Env } from '../env/env.ts'
@@ -12,11 +12,11 @@ import type { ReadKeys } from './s3-keys.ts'
 
 const ANSWER_MS_MAX = 5_000
 const ANSWER_BYTES_MAX = 64 * 1024
-/** The addresses of an EC2 instance that tell about it; they ask for a token of theirs. */
+/** Matches URLs of the EC2 instance metadata service, which requires a session token (IMDSv2). */
 const INSTANCE = /^(https?:\/\/[^/]+\/latest)\/meta-data\//
 const INSTANCE_TOKEN_SECONDS = 300
 
-/** `aws_access_key_id = …` and so on; of several profiles, that named default, or else the first. */
+/** Parses an AWS credentials file (`aws_access_key_id = …`). Uses the `default` profile, or else the first one. */
 export function readKeysFile(text: string): ReadKeys | undefined {
   const profiles = text.split(/^(?=\s*\[)/m).filter((part) => part.includes('aws_access_key_id'))
   const profile = profiles.find((part) => /^\s*\[\s*default\s*\]/.test(part)) ?? profiles[0] ?? ''
@@ -50,7 +50,7 @@ export async function keysOfAddress(
       const { status, body } = await env.outgoingHttp.send({ url: at, ...bounds, ...more })
       const text = new TextDecoder().decode(body)
       if (status === 200 && text.trim() !== '') return text
-      // The body of an error may echo the request's token, and any other may hold credentials.
+      // An error body may echo the request's token, and any other body may contain credentials.
       const said = status >= 400 ? `: ${serverText(withoutTokens(text, more.headers))}` : ' and no credentials'
       throw new ObjectStoreError('unavailable', `${setting}: ${at} responded with status ${status}${said}`)
     } catch (error) {
@@ -70,7 +70,7 @@ export async function keysOfAddress(
     const token = await settingFileText(tokenFile, 'chronik.s3.credentials.token.file', env)
     headers['authorization'] = token.trim()
   }
-  // A folder names the role that the machine has.
+  // A URL with a trailing slash returns the name of the machine's IAM role.
   const role = url.endsWith('/') ? (await ask(url, { headers })).trim() : ''
   const read = readKeysAnswer(await ask(`${url}${role}`, { headers }))
   if (read !== undefined) return read
@@ -101,7 +101,7 @@ function readKeysAnswer(text: string): ReadKeys | undefined {
   }
 }
 
-/** Of a file that a setting names. Fails with ObjectStoreError. */
+/** Reads the text of a file that a config refers to. Fails with ObjectStoreError. */
 export async function settingFileText(path: string, setting: string, { disk }: Pick<Env, 'disk'>): Promise<string> {
   try {
     return new TextDecoder().decode(await readSmallFile(path, disk))

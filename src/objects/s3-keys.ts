@@ -1,19 +1,19 @@
-// Where the keys come from: from settings, from a file that somebody renews, or from an address that hands them out to whoever runs on a
-// machine. Nothing is looked for that no setting names.
+// Sources of S3 credentials: configs, a file that is rotated externally, or a credentials endpoint such as instance metadata. Only
+// configured sources are used; there is no automatic discovery.
 
 import type { Clock } from '../env/env.ts'
 import type { S3Keys } from './s3-signature.ts'
 
 export interface KeySource {
-  /** Good for the next request at least. Fails with ObjectStoreError. */
+  /** Returns keys that are valid at least for the next request. Fails with ObjectStoreError. */
   current(): Promise<S3Keys>
-  /** The store refused `keys`: whether there are others by now. */
+  /** Called when the store has rejected `keys`. Returns true if different keys are now available. */
   renew(keys: S3Keys): Promise<boolean>
 }
 
 export interface ReadKeys {
   readonly keys: S3Keys
-  /** Undefined: nobody knows. */
+  /** Undefined if the expiry time is unknown. */
   readonly expiresMs: number | undefined
 }
 
@@ -21,14 +21,14 @@ export function fixedKeys(keys: S3Keys): KeySource {
   return { current: () => Promise.resolve(keys), renew: () => Promise.resolve(false) }
 }
 
-/** Of keys that nobody says the end of. */
+/** Refresh interval for keys without a known expiry time. */
 const REREAD_MS = 60_000
-/** Before they expire; AWS hands out new ones some time before. */
+/** Keys are refreshed this long before they expire. AWS issues new ones ahead of expiry. */
 const AHEAD_MS = 5 * 60_000
-/** Between two readings, where one failed or the store refused what it gave. */
+/** Minimum time between refreshes after one failed or the store rejected its keys. */
 const PAUSE_MS = 5_000
 
-/** Keys that are read again before they expire. While that fails, those that are still good go on. */
+/** Caches keys and refreshes them before they expire. If a refresh fails, the cached keys are used while they are valid. */
 export class RenewedKeys implements KeySource {
   readonly #read: () => Promise<ReadKeys>
   readonly #clock: Clock
@@ -75,7 +75,7 @@ export class RenewedKeys implements KeySource {
     return read.keys
   }
 
-  /** What expires in a moment is asked for again in half that time. */
+  /** Returns the time until the next refresh. Keys that expire soon are refreshed after half their remaining lifetime. */
   #goodMs({ expiresMs }: ReadKeys): number {
     if (expiresMs === undefined) return REREAD_MS
     const leftMs = Math.max(0, expiresMs - this.#clock.nowMs())

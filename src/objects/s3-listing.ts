@@ -7,14 +7,14 @@ import type { S3Client } from './s3-client.ts'
 import { readListPage, type S3ListPage } from './s3-xml.ts'
 
 const LIST_BYTES_MAX = 16 * 1024 * 1024
-/** Lists that somebody may be in the middle of. */
+/** The most continuation tokens that are cached, one for each listing that may still be in progress. */
 const TOKENS_MAX = 100
 
 export class S3Listing {
   readonly #client: S3Client
   /**
-   * What brings the next page, by the prefix and the last name of the page before. Every store goes on rightly by its own token, some not
-   * by a name.
+   * Continuation tokens, keyed by the prefix and the last name of the previous page. Every store paginates correctly with its own
+   * token, but not all do with `start-after`.
    */
   readonly #tokens = new Map<string, string>()
 
@@ -35,19 +35,19 @@ export class S3Listing {
     for (;;) {
       const page = await this.#page(token === undefined ? query : { ...query, 'continuation-token': token }).catch(
         (error: unknown) => {
-          // It may have expired.
+          // The token may have expired.
           if (error instanceof ObjectStoreError && error.code === 'refused') this.#tokens.delete(place)
           throw error
         },
       )
       const objects = page.objects
         .map((object) => ({ ...object, name: object.name.slice(own.length) }))
-        // Consoles make objects that stand for folders.
+        // Skip the placeholder objects that web consoles create for folders.
         .filter(({ name }) => isObjectName(name))
       token = page.next
       if (token === undefined) return { objects, more: false }
       const last = objects.at(-1)
-      // From a page without any, the caller would not know where to go on.
+      // An empty page gives the caller no name to continue from, so fetch the next one.
       if (last === undefined) continue
       this.#remember(`${prefix} ${last.name}`, token)
       return { objects, more: true }

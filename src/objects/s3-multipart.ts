@@ -1,4 +1,4 @@
-// Writes a large object in parts, so that only one of them is sent again when something fails.
+// Writes a large object as a multipart upload, so that a failure resends only one part.
 
 import type { OutgoingAnswer } from '../env/outgoing-http.ts'
 import type { ObjectBody } from './object-store.ts'
@@ -7,7 +7,7 @@ import type { S3Client } from './s3-client.ts'
 import { headObject } from './s3-reading.ts'
 import { completionOf, elementOf, isDocument, type S3Part } from './s3-xml.ts'
 
-/** Some stores copy all parts before they answer. */
+/** Base timeout for completing an upload. Some stores copy all parts before they respond. */
 const COMPLETION_PAUSE_MS = 60_000
 const COPIED_BYTES_PER_MS_MIN = 5_000
 
@@ -44,7 +44,7 @@ export async function putInParts(client: S3Client, name: string, body: ObjectBod
     }
     await complete(client, { name, bytes: body.bytes, uploadId, parts })
   } catch (error) {
-    // The parts would be paid for without anybody seeing them. What can't be undone either is left to the bucket's own rules.
+    // Abort, because orphaned parts are invisible but billed. If that fails too, they are left to the bucket's lifecycle rules.
     await client.trySend({ doing, method: 'DELETE', name, query: { uploadId }, isTriedOnce: true })
     throw error
   }
@@ -78,7 +78,7 @@ async function complete(
 
 function uploadIdOf({ body }: OutgoingAnswer): string {
   const xml = new TextDecoder().decode(body)
-  // The second is what `rclone serve s3` calls it.
+  // `rclone serve s3` uses the second name.
   const roots = ['InitiateMultipartUploadResult', 'InitiateMultipartUpload']
   return roots.some((root) => isDocument(xml, root)) ? (elementOf(xml, 'UploadId') ?? '') : ''
 }

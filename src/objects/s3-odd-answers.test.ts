@@ -1,4 +1,4 @@
-// A status of success is not success: what the client makes of truncated, empty and unusual responses.
+// Tests how the client handles truncated, empty and unusual responses that have a success status.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -23,7 +23,7 @@ function withStore(body: (store: ObjectStore, s3: SimS3) => Promise<void>): Prom
   return simulation.settle(body(store, s3))
 }
 
-/** Requests that `matches` are not carried out, and get status 200 with this body. */
+/** Requests that satisfy `matches` are not executed, and get status 200 with this body. */
 function replace(s3: SimS3, matches: (request: TestS3Request) => boolean, text: () => string): void {
   const own = s3.server.answer.bind(s3.server)
   s3.server.answer = (request): OutgoingAnswer =>
@@ -67,7 +67,7 @@ test('a put fails if the store holds another object under the name', () =>
     await assert.rejects(store.put('b', objectBody(LARGE)), /no ETag/)
   }))
 
-test('a truncated body is no object, no listing and no upload', () =>
+test('a truncated body is not accepted as an object, a listing or an upload result', () =>
   withStore(async (store, s3) => {
     await store.put('small', objectBody(SMALL))
     await store.put('large', objectBody(LARGE))
@@ -103,7 +103,7 @@ test('a listing is refused if an entry lacks its age or size, or is outside the 
   }
 })
 
-test('a deletion counts only with its result', () =>
+test('a deletion succeeds only if the response contains its result', () =>
   withStore(async (store, s3) => {
     for (const name of ['a', 'b', 'c']) await store.put(name, objectBody(SMALL))
     replace(

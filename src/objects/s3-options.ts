@@ -1,19 +1,19 @@
-// What a client of S3 must know of its bucket.
+// The options that an S3 client needs to access its bucket.
 
 export interface S3Options {
   /** `https://host` or `http://host:port`, without a path. */
   readonly endpoint: string
   readonly region: string
   readonly bucket: string
-  /** Whether the bucket is in the path; else it is in the name of the host. */
+  /** True for path-style addressing, false for virtual-hosted style (the bucket is part of the host name). */
   readonly isInPath: boolean
-  /** Of all names; empty, or with a slash at its end. */
+  /** Prepended to all object names. Empty, or ends with a slash. */
   readonly prefix: string
-  /** By which the store checks what it gets. Many know MD5 alone, which takes a client several times as long. */
+  /** The checksum with which the store verifies uploads. Many support only MD5, which is several times slower to compute. */
   readonly checksum: 'crc32c' | 'md5'
-  /** Go with each new object, such as those that say how it is encrypted. */
+  /** Headers sent with each new object, such as those for server-side encryption. */
   readonly headers: Readonly<Record<string, string>>
-  /** In PEM. */
+  /** Trusted CA certificates, in PEM format. */
   readonly authorities: Uint8Array | undefined
   /** Honour HTTPS_PROXY, HTTP_PROXY and NO_PROXY. */
   readonly usesProxy?: boolean
@@ -22,5 +22,5 @@ export interface S3Options {
   readonly pageObjects: number
 }
 
-/** So a segment of 1 GB takes six requests. S3 takes up to 5 GB in one, but all of it must be sent again where one fails. */
+/** With this part size, a 1 GB segment takes six requests. S3 accepts up to 5 GB in one, but a failure would resend all of it. */
 export const PART_BYTES = 256 * 1024 * 1024

@@ -48,7 +48,7 @@ export async function getObject(client: S3Client, name: string): Promise<Uint8Ar
   return body
 }
 
-/** `range` is not empty. */
+/** Reads a byte range of an object. `range` must not be empty. */
 export async function getObjectRange(client: S3Client, name: string, range: ByteRange): Promise<Uint8Array> {
   const doing = `read ${name}`
   const outcome = await client.trySend({

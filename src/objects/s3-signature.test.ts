@@ -1,4 +1,4 @@
-// The signature of the examples in the documentation of S3 ("Signature Calculations for the Authorization Header").
+// Checks signatures against the examples in the S3 documentation ("Signature Calculations for the Authorization Header").
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -58,7 +58,7 @@ for (const { what, request, signature } of examples) {
   })
 }
 
-test('times are written as Date does, and read again', () => {
+test('timestamps are formatted as Date formats them, and parse back', () => {
   const times = [0, 951_782_399_999, 951_782_400_000, 951_868_800_000, 4_107_542_400_001]
   for (let i = 0; i < 2_000; i++) times.push(i * 2_147_483_647 + i)
   for (const timeMs of times) {

@@ -1,4 +1,4 @@
-// Signature version 4 of AWS, as S3 asks for it in the header `authorization`: it proves who sent a request, and that nobody changed it.
+// AWS Signature Version 4 for the `authorization` header of S3 requests. It authenticates the sender and protects the request's integrity.
 
 import { createHmac, hash } from 'node:crypto'
 import { isoTimeOf } from './iso-time.ts'
@@ -6,18 +6,18 @@ import { isoTimeOf } from './iso-time.ts'
 export interface S3Keys {
   readonly accessKeyId: string
   readonly secretAccessKey: string
-  /** Goes with keys that are good for some hours only. */
+  /** Present for temporary credentials. */
   readonly sessionToken?: string | undefined
 }
 
 export interface SignableRequest {
   readonly method: string
   readonly host: string
-  /** As `encodedPath` made it. */
+  /** Already encoded by `encodedPath`. */
   readonly path: string
-  /** As `encodedQuery` made it. */
+  /** Already encoded by `encodedQuery`. */
   readonly query: string
-  /** By lower-case name; all of them are signed. */
+  /** Keyed by lower-case name. All of them are signed. */
   readonly headers: Readonly<Record<string, string>>
   /** SHA-256 in hexadecimal, or `UNSIGNED_PAYLOAD`. */
   readonly payload: string
@@ -29,12 +29,12 @@ export interface S3Signer {
   readonly nowMs: number
 }
 
-/** The checksum, which is signed with the other headers, stands for the bytes. */
+/** The payload hash of a streamed body. The signed checksum header protects the bytes instead. */
 export const UNSIGNED_PAYLOAD = 'UNSIGNED-PAYLOAD'
 
 const ALGORITHM = 'AWS4-HMAC-SHA256'
 
-/** The headers of the request with all that the signature adds, but for `host`, which the connection gives. */
+/** Returns the request's headers plus those of the signature. Omits `host`, which the HTTP client sets. */
 export function signedHeaders(
   request: SignableRequest,
   { keys, region, nowMs }: S3Signer,
@@ -76,7 +76,7 @@ export function sha256(text: string | Uint8Array): string {
   return hash('sha256', text, 'hex')
 }
 
-/** Each word between slashes by itself. */
+/** URI-encodes each path segment and keeps the slashes. */
 export function encodedPath(path: string): string {
   return path.split('/').map(encoded).join('/')
 }
@@ -89,7 +89,7 @@ export function encodedQuery(query: Readonly<Record<string, string>>): string {
     .join('&')
 }
 
-/** All but the unreserved characters of RFC 3986. */
+/** Percent-encodes everything except the unreserved characters of RFC 3986. */
 function encoded(text: string): string {
   return encodeURIComponent(text).replaceAll(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)
 }

@@ -1,4 +1,4 @@
-// The client of S3: the contract over real sockets and in a simulated world, and what it does when the store fails it.
+// Tests the S3 store: the contract suite over real sockets and in simulation, and its behaviour when the store fails.
 
 import assert from 'node:assert/strict'
 import { createServer, type RequestListener } from 'node:http'
@@ -85,7 +85,7 @@ async function overHttp(
   }
 }
 
-test('an encrypted store must be who the settings say', async () => {
+test('the TLS certificate of the store is verified against the configuration', async () => {
   const authority = new TestAuthority('authority')
   await overHttp(async (stranger, options, env) => {
     await assert.rejects(stranger.list(''), /is not trusted .* chronik\.s3\.truststore/)
@@ -96,7 +96,7 @@ test('an encrypted store must be who the settings say', async () => {
   }, authority.identity('server'))
 })
 
-/** Gives a bucket and a store of one node, many times. */
+/** Runs the body with a simulated bucket and one node's store, once for each seed. */
 async function eachSeed(
   seeds: number,
   body: (world: { readonly s3: SimS3; readonly store: ObjectStore; readonly simulation: Simulation }) => Promise<void>,
@@ -111,7 +111,7 @@ async function eachSeed(
   }
 }
 
-test('a large object takes few requests, and each byte is read in its order', () =>
+test('a large object takes few requests, and its body is read in order', () =>
   eachSeed(1, async ({ s3, store }) => {
     const bytes = testBytes(4 * PIECE_BYTES)
     await store.put('a', objectBody(bytes))
@@ -124,7 +124,7 @@ test('a large object takes few requests, and each byte is read in its order', ()
     assert.equal(Buffer.compare(s3.server.objects.get('a')!.bytes, bytes), 0)
   }))
 
-test('it gets through a store that fails often, and what it wrote is there', async () => {
+test('writes to a store that fails often succeed, and the objects exist afterwards', async () => {
   const outcomes = { written: 0, unavailable: 0 }
   await eachSeed(25, async ({ s3, simulation }) => {
     const store = s3.storeOf(simulation.host('node2').boot(), { partBytes: 10_000 })
@@ -156,7 +156,7 @@ test('it gets through a store that fails often, and what it wrote is there', asy
   assert.ok(outcomes.written > 20 * outcomes.unavailable, JSON.stringify(outcomes))
 })
 
-test('a store that is down, full or closed is told of, and no part of an upload stays', () =>
+test('a store that is down, full or denies access is reported, and no upload parts remain', () =>
   eachSeed(3, async ({ s3, store, simulation }) => {
     const large = objectBody(testBytes(3 * PIECE_BYTES))
     s3.faults.isDown = true
@@ -179,7 +179,7 @@ test('a store that is down, full or closed is told of, and no part of an upload 
     await store.put('a', large)
   }))
 
-test('lists that lag tell what was there', () =>
+test('lagging listings return an earlier state', () =>
   eachSeed(1, async ({ s3, store, simulation }) => {
     const env = simulation.host('other').boot()
     const later = (ms: number) => sleepFor(env.timers, ms)
@@ -194,7 +194,7 @@ test('lists that lag tell what was there', () =>
     assert.deepEqual(await names(), ['a'])
   }))
 
-test('a store that can not delete many at once is asked one by one', () =>
+test('objects are deleted one by one if the store has no bulk deletion', () =>
   eachSeed(1, async ({ s3, store }) => {
     s3.server.options = { ...s3.server.options, cantDeleteTogether: true }
     const names = Array.from({ length: 20 }, (_, i) => `a/${i}`)
@@ -205,7 +205,7 @@ test('a store that can not delete many at once is asked one by one', () =>
     assert.equal(s3.server.requests.filter((asked) => asked.includes('delete')).length, 1)
   }))
 
-test('a list goes on where the store knows no other way than its tokens', () =>
+test('a listing continues on a store that paginates only by continuation token', () =>
   eachSeed(1, async ({ s3, store }) => {
     s3.server.options = { ...s3.server.options, cantStartAfter: true }
     const names = Array.from({ length: 25 }, (_, i) => `a/${100 + i}`)
@@ -219,12 +219,12 @@ test('a list goes on where the store knows no other way than its tokens', () =>
     assert.deepEqual(seen, names)
   }))
 
-test('a wrong clock of this machine is made up for', () =>
+test('the client compensates for local clock skew', () =>
   eachSeed(1, async ({ s3, store, simulation }) => {
     simulation.host('node').skewMs = 3 * 3_600_000
     await store.put('a', objectBody(new Uint8Array(1)))
     await store.get('a')
-    // Once it is known, nothing has to be asked twice.
+    // Once the skew is known, no request has to be repeated.
     assert.deepEqual(s3.server.requests, ['PUT a', 'HEAD a', 'GET a'])
   }))
 
@@ -243,14 +243,14 @@ test('objects are as old as the store says, however wrong the clock of this mach
     assert.equal(await modifiedMs(), trueMs)
   }))
 
-test('bytes that are not those that were written are found out', () =>
+test('corrupted bytes are detected', () =>
   eachSeed(1, async ({ s3, store }) => {
     await store.put('a', objectBody(testBytes(1000)))
     s3.server.objects.get('a')!.bytes[500]! ^= 1
     await failsAs('corrupt', store.get('a'))
   }))
 
-test('a person is told what to do', () =>
+test('error messages tell the operator what to do', () =>
   eachSeed(1, async ({ s3, simulation }) => {
     const { options } = s3.server
     const env = simulation.host('node2').boot()
@@ -274,7 +274,7 @@ test('a person is told what to do', () =>
     assert.match(await told({}, { endpoint: 'https://nowhere' }), /https:\/\/nowhere can not be/)
   }))
 
-test('records that look like an error of S3 are read as what they are', async () => {
+test('object content that looks like an S3 error is read as data', async () => {
   await eachSeed(1, async ({ store }) => {
     const text = Buffer.from('<Error><Code>SlowDown</Code></Error>')
     await store.put('records', objectBody(text))

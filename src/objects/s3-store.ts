@@ -1,4 +1,4 @@
-// A bucket of S3 or of an S3-compatible store.
+// An object store backed by a bucket of S3 or of an S3-compatible service.
 
 import { checkObjectName } from './checked-name.ts'
 import { type ByteRange, type ObjectBody, type ObjectList, type ObjectStore, ObjectStoreError } from './object-store.ts'
@@ -54,12 +54,12 @@ export class S3Store implements ObjectStore {
       name,
       headers: { ...headers, ...sum.headers, [CRC_HEADER]: sum.crc32c },
       body: { bytes: body.bytes, pieces: () => chunksOf(body, range) },
-      // The response to PutObject has no body, so anything between here and the store could have sent it.
+      // Confirm with a HEAD, because a PutObject response has no body and any proxy in between could have sent it.
       defectOf: () => this.#defectOfStored(name, { bytes: body.bytes, crc32c: sum.crc32c }),
     })
   }
 
-  /** Undefined once the store has shown that it holds the object. Callers delete their own copy on the strength of this. */
+  /** Returns undefined if the store holds the object as written, or else the defect. Callers rely on this to delete their own copy. */
   async #defectOfStored(
     name: string,
     written: { readonly bytes: number; readonly crc32c?: string },

@@ -15,7 +15,7 @@ export interface WebIdentity {
   readonly endpoint: string
   readonly roleArn: string
   readonly tokenFile: string
-  /** In PEM. */
+  /** Trusted CA certificates, in PEM format. */
   readonly authorities: Uint8Array | undefined
   readonly usesProxy: boolean
 }

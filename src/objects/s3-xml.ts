@@ -1,12 +1,12 @@
-// The few XML documents of S3 that a store of objects needs. Names of objects are plain words (base/object-name.ts), so that nothing of
-// what is written has to be escaped but the quotes around an ETag.
+// Builds and parses the few S3 XML documents that the object store needs. Object names contain no special characters
+// (base/object-name.ts), so only the quotes around an ETag need escaping.
 
 import { readTime } from './iso-time.ts'
 import type { ListedObject } from './object-store.ts'
 
 export interface S3ListPage {
   readonly objects: readonly ListedObject[]
-  /** What brings the next page; undefined: this is the last one. */
+  /** The continuation token for the next page, or undefined on the last page. */
   readonly next: string | undefined
 }
 
@@ -16,13 +16,13 @@ export interface S3Part {
   readonly crc32c?: string | undefined
 }
 
-/** The text of the first element of that name, wherever it is. */
+/** Returns the text of the first element with this name, at any depth. */
 export function elementOf(xml: string, name: string): string | undefined {
   const found = new RegExp(`<${name}>([^<]*)</${name}>`).exec(xml)?.[1]
   return found === undefined ? undefined : unescaped(found)
 }
 
-/** What is inside of each element of that name; none holds another of its kind. Takes no longer where some don't end. */
+/** Returns the content of every element with this name; they must not be nested. Runs in linear time even with unclosed tags. */
 export function elementsOf(xml: string, name: string): readonly string[] {
   const [begin, end] = [`<${name}>`, `</${name}>`]
   const found: string[] = []
@@ -92,7 +92,7 @@ const ENTITIES: ReadonlyMap<string, string> = new Map([
 ])
 const CODE_POINT_MAX = 0x10ffff
 
-/** What stands for no character stays as it is. */
+/** Decodes XML entities. Unknown or invalid ones are left unchanged. */
 function unescaped(text: string): string {
   return text.replaceAll(/&(?:#(\d+)|#x([0-9a-f]+)|(\w+));/gi, (all, decimal, hex, name) => {
     if (name !== undefined) return ENTITIES.get(name) ?? all

@@ -1,5 +1,5 @@
-// What a node does for its object store in the background: it checks the store at startup, and aborts abandoned multipart uploads now and
-// then. The node serves whatever comes of either, so that a fault of the store does not become an outage of the cluster.
+// Background maintenance of a node's object store: a check at startup, and periodic aborts of abandoned multipart uploads. The node
+// keeps serving if either fails, so that a store fault does not become a cluster outage.
 
 import { stackOfError } from '../base/error-text.ts'
 import type { Env, Timer } from '../env/env.ts'
@@ -10,7 +10,7 @@ const RECHECK_MS = 60_000
 const FIRST_SWEEP_MS = 10 * 60_000
 const SWEEP_INTERVAL_MS = 6 * 3_600_000
 
-/** `folder`: the cluster's own, with a slash at its end. Nothing is done while `mayWrite` is false. Returns the function that stops it. */
+/** `folder` is the cluster's folder, with a trailing slash. Does nothing while `mayWrite` is false. Returns a stop function. */
 export function startStoreUpkeep(
   store: CheckedStore,
   folder: string,

@@ -1,4 +1,4 @@
-// What a restore may write, where, and who may write meanwhile.
+// What a restore may append and at which offsets, and who else may write meanwhile.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -20,7 +20,7 @@ function batchAt(offset: number, count: number, options = {}): Uint8Array {
   return bytes
 }
 
-test('batches come back at their offsets as they were, and only at the end of the log', async () => {
+test('batches are restored unchanged at their original offsets, and only at the log end', async () => {
   const { partition } = fixture({ config: RESTORING })
   const batches = [batchAt(0, 2), batchAt(2, 3)]
   const before = batches.map((batch) => Buffer.from(batch.subarray(ATTRIBUTES_AT)))
@@ -37,7 +37,7 @@ test('batches come back at their offsets as they were, and only at the end of th
   assert.deepEqual([later.kind, 'error' in later && later.error], ['refused', ErrorCode.OFFSET_OUT_OF_RANGE])
 })
 
-test('what is no row of whole batches is refused, and nothing of it is written', () => {
+test('input that is not a contiguous sequence of complete batches is rejected entirely', () => {
   const { partition } = fixture({ config: RESTORING })
   const damagedBatch = batchAt(0, 2)
   damagedBatch[ATTRIBUTES_AT + 45]! ^= 1
@@ -56,7 +56,7 @@ test('what is no row of whole batches is refused, and nothing of it is written',
   assert.equal(partition.log.logEnd.offset, 0)
 })
 
-test('during a restore nobody else writes and nothing expires; afterwards no batch is a duplicate of a restored one', async () => {
+test('a restore blocks producers and retention; afterwards no batch counts as a duplicate of a restored one', async () => {
   const { partition, clock } = fixture({ config: { ...RESTORING, 'retention.ms': DAY_MS } })
   assert.equal(refusal(partition, batchOf(['new'])), ErrorCode.NOT_ENOUGH_REPLICAS)
   const last = batchAt(0, 1, producer(7))

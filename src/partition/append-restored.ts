@@ -19,13 +19,16 @@ export interface CopyTarget extends Pick<ProduceTarget, 'log' | 'traffic'> {
 }
 
 export interface RestoredRecords {
-  /** Taken over. Whole batches that follow one another without a gap. */
+  /** Complete batches with contiguous offsets. The callee takes ownership of the buffer. */
   readonly records: Uint8Array | null
-  /** Where they begin. */
+  /** The base offset of the first batch. */
   readonly at: number
 }
 
-/** Where the log goes further they are there already, and `end` is its end. OFFSET_OUT_OF_RANGE: it does not go so far. */
+/**
+ * If the log already extends past `at`, succeeds without appending and returns the log end. If it ends before `at`, fails with
+ * OFFSET_OUT_OF_RANGE.
+ */
 export function appendRestored(target: ProduceTarget & CopyTarget, { records, at }: RestoredRecords): ProduceResult {
   const { log, config, transactions } = target
   if (log.role.kind !== 'leader' || log.handsOver) return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -48,14 +51,14 @@ export function appendRestored(target: ProduceTarget & CopyTarget, { records, at
   if (target.formatLevel() < Level.WIDE_TIMESTAMPS && hasWideTimestamps(batches)) {
     return refused(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, WIDE_REFUSED)
   }
-  // `chronik restore` does this too, for nodes of version 0.2.0. The command of that version does not.
+  // `chronik restore` also does this, for nodes of version 0.2.0, but the 0.2.0 command itself does not.
   retireProducerIds(batches)
   return appendCopied(target, batches)
 }
 
 /** Appends batches of another log, which the caller has checked. */
 export function appendCopied(target: CopyTarget, copied: Uint8Array): ProduceResult {
-  // Older followers can't journal such a header.
+  // Followers of older versions cannot journal a header with a wide timestamp.
   const batches = target.formatLevel() < Level.WIDE_BATCH_HEADERS ? withClampedMaxTimestamp(copied) : copied
   const result = target.log.append(batches)
   if (result.kind === 'rejected') return refused(rejectionErrorCode(result.reason))

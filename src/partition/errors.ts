@@ -1,5 +1,5 @@
-// The one place where outcomes of the log become Kafka error codes at the partition's edge. An unknown outcome is always an
-// error that says so: never success, never "not written" (law R9).
+// The one place that maps log outcomes to Kafka error codes. An unknown outcome always maps to an error that means "unknown", never
+// to success or to "not written" (law R9).
 
 import { unreachable } from '../base/assert.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
@@ -8,7 +8,7 @@ import { BadBatchError } from '../records/read.ts'
 import type { AppendRejection, CommitOutcome } from '../replicated-log/replicated-log.ts'
 import { StoreError } from '../storage/store.ts'
 
-/** Certainly not written. */
+/** The error for an append that was definitely not written. */
 export function rejectionErrorCode(rejection: AppendRejection): ErrorCode {
   switch (rejection) {
     case 'not-leader':
@@ -22,7 +22,7 @@ export function rejectionErrorCode(rejection: AppendRejection): ErrorCode {
   }
 }
 
-/** How an accepted append ended. */
+/** The error code for the outcome of an accepted append. */
 export function commitErrorCode(outcome: CommitOutcome): ErrorCode {
   if (outcome.kind === 'committed') return ErrorCode.NONE
   switch (outcome.reason) {
@@ -36,14 +36,14 @@ export function commitErrorCode(outcome: CommitOutcome): ErrorCode {
   }
 }
 
-/** A read barrier that was not reached: nothing was written, and the client may ask again, elsewhere if need be. */
+/** The error code for a read barrier. A failed barrier wrote nothing, so the client may retry, on another node if necessary. */
 export function barrierErrorCode(outcome: CommitOutcome): ErrorCode {
   return outcome.kind === 'committed' ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER
 }
 
-/** Of an error that a read of the log failed with; anything else is passed on. */
+/** The error code for an exception from a log read. Other exceptions are rethrown. */
 export function storeErrorCode(error: unknown): ErrorCode {
-  // Clients ask again. Nobody may be told that what is out of reach does not exist.
+  // Clients retry this error. Unreachable data must never be reported as nonexistent.
   if (error instanceof ObjectStoreError) return ErrorCode.KAFKA_STORAGE_ERROR
   // A copied batch whose records can't be decoded.
   if (error instanceof BadBatchError) return ErrorCode.CORRUPT_MESSAGE
@@ -53,7 +53,7 @@ export function storeErrorCode(error: unknown): ErrorCode {
       return ErrorCode.OFFSET_OUT_OF_RANGE
     case 'closed':
       return ErrorCode.NOT_LEADER_OR_FOLLOWER
-    // Not out of range: clients would pass over records that are there.
+    // Not OFFSET_OUT_OF_RANGE, which would make clients skip records that exist.
     case 'not-local':
     case 'corrupt':
     case 'storage-full':

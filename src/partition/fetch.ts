@@ -1,5 +1,5 @@
-// Reading a partition for a consumer: whole batches below the high watermark, never above it (law R9). A `read_committed`
-// consumer reads below the last stable offset, and is told which of the batches were aborted.
+// Reads a partition for a consumer: complete batches, and only below the high watermark (law R9). A `read_committed` consumer reads
+// below the last stable offset, and also gets the list of aborted transactions.
 
 import type { LeaderEpoch, NodeId, Offset } from '../base/brand.ts'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
@@ -15,24 +15,24 @@ import { isElsewhere, readOlder, readAnywhere } from './whole-log.ts'
 
 export interface FetchBounds {
   readonly maxBytes: number
-  /** Whether a first batch larger than `maxBytes` is returned all the same (KIP-74). */
+  /** Whether to return the first batch even if it exceeds `maxBytes` (KIP-74). */
   readonly minOneBatch: boolean
 }
 
 export interface FetchRequest extends FetchBounds {
   readonly fetchOffset: Offset
-  /** -1 where the client names none. */
+  /** -1 if the client sent none. */
   readonly currentLeaderEpoch: number
-  /** -1 where the client names none (before v12). */
+  /** -1 if the client sent none (before v12). */
   readonly lastFetchedEpoch: number
   /** Default: `read_uncommitted`. */
   readonly readCommitted?: boolean
-  /** A follower may serve it (KIP-392). */
+  /** Whether a follower may serve this fetch (KIP-392). */
   readonly allowsFollower?: boolean
 }
 
 interface BoundedRequest extends FetchRequest {
-  /** Of a `read_committed` fetch: the last stable offset, fixed before the read. */
+  /** For a `read_committed` fetch, the last stable offset as captured before the read. */
   readonly stableEnd?: Offset
 }
 
@@ -43,22 +43,22 @@ export interface FetchAnswer {
   /** -1 with an error, and while the partition loads its transactions. */
   readonly lastStableOffset: Offset
   readonly logStart: Offset
-  /** No chunks where there is nothing to read. */
+  /** Undefined or empty if there is nothing to read. */
   readonly records: StoredBytes | undefined
   /** For `read_committed`: the aborted transactions that have a batch among the records, by first offset. */
   readonly aborted?: readonly AbortedRange[] | undefined
   /**
-   * Reads what is not on this disk any more; it may take long, and never rejects. The answer has no records then, though there are some: a
-   * client that is given it asks for the same again.
+   * Set instead of `records` if the data is only in tiered storage. The read may be slow, and never rejects. A client that gets the
+   * result without records fetches the same offset again.
    */
   readonly readRemote?: (bounds: FetchBounds) => Promise<FetchAnswer>
-  /** The client's log split from ours: the last epoch both may share, and where it ends here (KIP-595's Fetch v12). */
+  /** Set if the client's log has diverged: the last epoch that both may share, and its end offset here (KIP-595, Fetch v12). */
   readonly diverging: { readonly epoch: LeaderEpoch; readonly endOffset: Offset } | undefined
-  /** The client is to fetch from this follower instead (KIP-392); the answer has no records. */
+  /** The follower that the client should fetch from instead (KIP-392). The result then has no records. */
   readonly preferredReplica?: NodeId
 }
 
-/** As much of a log as a reader needs. */
+/** The parts of a log that a fetch uses. */
 export type ReadableLog = Pick<
   ReplicatedLog,
   'role' | 'logStart' | 'localStart' | 'logEnd' | 'highWatermark' | 'epochs' | 'read' | 'readBarrier'
@@ -66,14 +66,14 @@ export type ReadableLog = Pick<
 
 const NONE_OFFSET = asOffset(-1)
 
-/** What a partition reads from. */
+/** The data sources of a fetch. */
 export interface ReadableRecords {
   readonly log: ReadableLog
   readonly older: RemoteLog | undefined
   readonly stable: Pick<StableRecords, 'readableEnd' | 'hasFailed' | 'load' | 'abortedOf'>
 }
 
-/** Answers without waiting when the bytes are in memory, when there are none, and mostly when it fails. */
+/** Returns synchronously if the bytes are in memory, if there are none, and for most errors. */
 export function readForFetch(records: ReadableRecords, request: FetchRequest): FetchAnswer | Promise<FetchAnswer> {
   const { log } = records
   const refused = checkLeader(log.role, request.currentLeaderEpoch)
@@ -107,9 +107,9 @@ function readWithin(records: ReadableRecords, request: FetchRequest): FetchAnswe
     const split = divergence(records, asLeaderEpoch(lastFetchedEpoch), fetchOffset)
     if (split !== undefined) return split
   }
-  // From the high watermark to the log end: nothing yet, the client waits.
+  // An offset between the high watermark and the log end has no data yet, so the client waits.
   if (fetchOffset >= log.highWatermark) {
-    // Before the own epoch start is committed the high watermark may be older than what clients have already read.
+    // Not an error: until a new leader commits its epoch, the high watermark may lag behind what clients have already read.
     return answer(records, undefined)
   }
   if (request.maxBytes <= 0 && !request.minOneBatch) return answer(records, undefined)
@@ -118,25 +118,25 @@ function readWithin(records: ReadableRecords, request: FetchRequest): FetchAnswe
   if (stableEnd === undefined) return whileLoading(records)
   if (fetchOffset >= stableEnd) return answer(records, undefined)
   const { currentLeaderEpoch, maxBytes, minOneBatch } = request
-  // A spread would take as long as the rest of a fetch from memory.
+  // Avoid an object spread, which would take as long as the rest of a fetch from memory.
   return readBatches(records, { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes, minOneBatch, stableEnd })
 }
 
-/** The client waits as at the end of the log, and the partition's listeners are woken when the load is done. */
+/** While transaction state loads, the client waits as if at the log end. The partition's listeners are woken once it has loaded. */
 function whileLoading(records: ReadableRecords): FetchAnswer {
   const { hasFailed } = records.stable
   void records.stable.load()
   return hasFailed ? failedFetch(ErrorCode.KAFKA_STORAGE_ERROR) : answer(records, undefined)
 }
 
-/** The client has been further than this log goes, by offset or by epoch. */
+/** True if the client is ahead of this log, by offset or by epoch. */
 function isBeyond(log: ReadableLog, { fetchOffset, lastFetchedEpoch }: FetchRequest): boolean {
   return fetchOffset > log.logEnd.offset || lastFetchedEpoch > log.epochs.last
 }
 
 /**
- * Perhaps because another leader went on where this one ends, and this one has not heard of it. Clients reset their position for
- * OFFSET_OUT_OF_RANGE and would pass over records, so this leadership is confirmed before it is said (law R9).
+ * Handles a client that is ahead of this log, perhaps because a newer leader exists that this node has not heard of. Leadership is
+ * confirmed before returning OFFSET_OUT_OF_RANGE, on which clients reset their position and could skip records (law R9).
  */
 async function beyond(records: ReadableRecords, request: FetchRequest): Promise<FetchAnswer> {
   const { log } = records
@@ -177,7 +177,7 @@ const readOf = (log: ReadableLog, request: BoundedRequest): ReadRequest => ({
   maxBytes: request.maxBytes,
 })
 
-/** The disk does not have it, or can't read it. */
+/** Handles a failed local read. Falls back to tiered storage if the data is there, otherwise returns the error. */
 function unreadable(records: ReadableRecords, asked: BoundedRequest, error: unknown): FetchAnswer {
   const { log, older } = records
   if (!isElsewhere(error) || older === undefined) return failedFetch(readError(log, asked, error))
@@ -205,12 +205,12 @@ function answerWith(
   return readAhead(records, request, next)
 }
 
-/** Nothing is left of what the client asked for: it is given what comes next. */
+/** No record is left at the requested offset, so return the next records that exist. */
 async function readAhead(records: ReadableRecords, request: BoundedRequest, from: Offset): Promise<FetchAnswer> {
   const { log } = records
   try {
     const next = await findRecordAhead(records, from, () => endOf(log, request))
-    // Nothing up to here: the client waits, as at the end of the log.
+    // No records up to the readable end, so the client waits as if at the log end.
     if (next >= endOf(log, request)) {
       return answer(records, { chunks: [], bytes: 0, next }, request.stableEnd)
     }
@@ -252,7 +252,10 @@ function undeliverable(
   return failedFetch(readError(log, request, error))
 }
 
-/** After a read from disk: another may lead by now, and this log have begun anew (law R10), so that it says nothing of offsets. */
+/**
+ * Maps a read error to its code. Out-of-range needs a new leadership check, because during a disk read another node may have become
+ * leader and this log may have been reset (law R10).
+ */
 function readError(log: ReadableLog, request: FetchRequest, error: unknown): ErrorCode {
   const code = storeErrorCode(error)
   if (code !== ErrorCode.OFFSET_OUT_OF_RANGE) return code
@@ -266,7 +269,7 @@ function withinBounds(stored: StoredBytes, request: FetchRequest): StoredBytes |
   return undefined
 }
 
-/** OFFSET_OUT_OF_RANGE makes clients reset, so only a leader that has committed its epoch may say it (law R9). */
+/** OFFSET_OUT_OF_RANGE makes clients reset, so only a leader that has committed its epoch may return it (law R9). */
 function outOfRange(log: ReadableLog): ErrorCode {
   return log.role.kind === 'leader' && log.role.established
     ? ErrorCode.OFFSET_OUT_OF_RANGE

@@ -1,4 +1,4 @@
-// A partition over a real store whose disk is full: it goes on with the room of what the bucket has too.
+// A partition on a real store with a full disk recovers by deleting local segments that are also in tiered storage.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -29,8 +29,8 @@ class Bucket implements RemoteLog {
   maxTimestampMs = () => Promise.resolve(-1)
 }
 
-test('a full disk takes records again once old ones that are in the bucket have made room', async () => {
-  // With each of these, a writeback that fails takes the last room, which the snapshot needs.
+test('a full disk accepts records again once local copies of tiered segments are deleted', async () => {
+  // At each of these sizes, a failing writeback uses up the last free space, which the snapshot needs.
   for (const freeBytes of [100_000, 108_000, 140_000, 176_000]) await fillAndMakeRoom(freeBytes)
 })
 
@@ -48,7 +48,7 @@ async function fillAndMakeRoom(freeBytes: number): Promise<void> {
   await world.do(store.raiseLevel(Level.TIERS))
   const { files } = world.host
   const commits: Promise<ErrorCode>[] = []
-  /** False: it was refused. */
+  /** Returns false if the write was rejected. */
   const write = async (): Promise<boolean> => {
     const result = partition.produce(request(batchOf([VALUE], producer(commits.length))))
     if (result.kind === 'refused') return false

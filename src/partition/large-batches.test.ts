@@ -1,4 +1,4 @@
-// Batches that decompress to more than the usual bound, where max.message.bytes lets them in.
+// Batches that decompress to more than the usual limit, on topics whose max.message.bytes allows them.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import { batchOf, fixture, NOW_MS } from './testing/fixture.ts'
 
 const BYTES = 70 * 1024 * 1024
 
-test('what a topic took can be found by time, and compacted', async () => {
+test('an accepted large batch can be found by timestamp and compacted', async () => {
   const { partition } = fixture({ config: { 'max.message.bytes': 2 * BYTES } })
   const batch = batchOf(['x'.repeat(BYTES)], { codec: 'gzip' })
   assert.equal(await produced(partition, batch).completed, ErrorCode.NONE)

@@ -1,10 +1,10 @@
-// Whether this replica may answer a client's request for the partition. Order as Kafka's `Partition.getLocalLog`: first the
-// epoch the client believes in (KIP-320), then leadership.
+// Checks whether this replica may serve a client's request. As in Kafka's `Partition.getLocalLog`, the client's leader epoch
+// (KIP-320) is checked first, then leadership.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Role } from '../replicated-log/replicated-log.ts'
 
-/** `currentLeaderEpoch` is -1 where the client names none. */
+/** `currentLeaderEpoch` is -1 if the client sent none. */
 export function checkLeader(role: Role, currentLeaderEpoch: number): ErrorCode {
   if (currentLeaderEpoch >= 0 && currentLeaderEpoch !== role.epoch) {
     return currentLeaderEpoch < role.epoch ? ErrorCode.FENCED_LEADER_EPOCH : ErrorCode.UNKNOWN_LEADER_EPOCH

@@ -1,5 +1,5 @@
-// A partition's part in a cluster link, on its leader (decision 0052): it appends the source's batches unchanged at their offsets, fences
-// earlier generations, and at promotion ends what the source's producers left behind.
+// The leader's side of a cluster link for one partition (decision 0052). It appends the source's batches unchanged at their offsets
+// and fences earlier generations. At promotion it aborts the open transactions of the source's producers and drops their state.
 
 import { asOffset, type LeaderEpoch } from '../base/brand.ts'
 import { isLinked, linkedTopicMessage, LinkPhase, type TopicLink, WITHOUT_SEALING } from '../base/topic-link.ts'
@@ -15,11 +15,11 @@ import type { ProduceRefused, ProduceTarget } from './produce.ts'
 
 export interface LinkedWrite {
   readonly generation: number
-  /** Where `records` begin. They are left out if the log is already longer. See also `WITHOUT_SEALING`. */
+  /** The base offset of `records`. They are skipped if the log already extends past it. See also `WITHOUT_SEALING`. */
   readonly at: number
-  /** The source's log start offset, which this log follows as far as it reaches. */
+  /** The source's log start offset. This log adopts it, up to its own end offset. */
   readonly logStart: number
-  /** Taken over. Whole batches without gaps; null asks for the log end, and seals the log if the topic is being promoted. */
+  /** Complete, contiguous batches, which the callee takes ownership of. Null queries the log end, and seals the log during promotion. */
   readonly records: Uint8Array | null
 }
 
@@ -27,7 +27,7 @@ export interface LinkedResult {
   readonly errorCode: ErrorCode
   readonly errorMessage: string | null
   readonly logStart: number
-  /** Committed. No earlier generation will append after it. */
+  /** The committed log end offset. No earlier generation will append after it. */
   readonly end: number
 }
 
@@ -53,7 +53,7 @@ export class LinkedLog {
     return isLinked(this.#options.link())
   }
 
-  /** Undefined: producers may write. */
+  /** Returns the error for a producer's write to a linked topic, or undefined if producers may write. */
   refusal(records: Uint8Array | null): ProduceRefused | undefined {
     const { link, log, producers, topic } = this.#options
     if (!this.isLinked || log.role.kind !== 'leader') return undefined
@@ -69,8 +69,8 @@ export class LinkedLog {
   }
 
   /**
-   * To be called before the producer state decides anything. A producer of this cluster may have the id of a copied batch, and its own
-   * batches would be acknowledged as duplicates.
+   * Call before checking a batch against the producer state. A local producer may have the same id as a copied batch, and its own
+   * batches would then be acknowledged as duplicates.
    */
   forgetCopiedProducers(): void {
     const { link, index, log, producers } = this.#options
@@ -80,7 +80,7 @@ export class LinkedLog {
     if (log.logEnd.offset >= end) producers.state.forgetBelow(end)
   }
 
-  /** `catchUp` brings this node's metadata up to date, and is false if it could not. */
+  /** `catchUp` refreshes this node's metadata, and resolves to false on failure. */
   async write(write: LinkedWrite, catchUp: () => Promise<boolean>, hasTimedOut: () => boolean): Promise<LinkedResult> {
     const { log, producers } = this.#options
     const { epoch } = log.role

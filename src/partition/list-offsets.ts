@@ -1,6 +1,6 @@
-// ListOffsets for one partition: the special timestamps and the first record at or after a real one. Nothing above the high
-// watermark (for `read_committed`: the last stable offset) is ever named,
-// and that there is nothing further is confirmed with a majority first (law R9).
+// ListOffsets for one partition: the special timestamps, and lookup by timestamp. It never returns an offset above the high watermark
+// (for `read_committed`, the last stable offset). Before reporting that no later record exists, the leader confirms its leadership
+// with a majority (law R9).
 
 import { asOffset, type LeaderEpoch, type Offset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
@@ -27,7 +27,7 @@ const EARLIEST_PENDING_UPLOAD_TIMESTAMP = -6
 export interface ListOffsetRequest {
   /** Milliseconds, or one of the constants above. */
   readonly timestampMs: number
-  /** -1 where the client names none. */
+  /** -1 if the client sent none. */
   readonly currentLeaderEpoch: number
   /** Default: `read_uncommitted`. */
   readonly readCommitted?: boolean
@@ -35,18 +35,18 @@ export interface ListOffsetRequest {
 
 export interface ListOffsetAnswer {
   readonly error: ErrorCode
-  /** -1: there is none. */
+  /** -1 if no offset matches. */
   readonly offset: Offset
-  /** -1 but for real timestamps and the largest one. */
+  /** -1 except for a lookup by timestamp or `MAX_TIMESTAMP`. */
   readonly timestampMs: number
   readonly leaderEpoch: LeaderEpoch | -1
 }
 
-/** Enough for a whole batch of default size; a larger one is returned whole all the same. */
+/** Enough for a batch of the default size. A larger batch is still returned complete. */
 const SCAN_BYTES = 1024 * 1024
 const NO_OFFSET = asOffset(-1)
 
-/** What a partition looks through. */
+/** The data sources of an offset lookup. */
 export interface SearchableRecords {
   readonly log: ReplicatedLog
   readonly older: RemoteLog | undefined
@@ -86,24 +86,24 @@ function latestTiered({ log, older, isTiered }: SearchableRecords): ListOffsetAn
 function earliestPending({ log, older, isTiered }: SearchableRecords): ListOffsetAnswer {
   if (!isTiered || older === undefined) return NO_SUCH_OFFSET
   const end = older.state?.end.offset
-  // This node has not heard yet of what is there.
+  // This node does not know yet what tiered storage holds.
   if (end === undefined && log.localStart > log.logStart) return NO_SUCH_OFFSET
   return found(log, asOffset(Math.max(end ?? 0, log.logStart)), -1)
 }
 
-/** Once it has returned without an error, nothing was acknowledged before the request that lies above the high watermark. */
+/** Confirms leadership. On success, everything acknowledged before the request lies below the high watermark. */
 async function confirm(log: ReplicatedLog, request: ListOffsetRequest): Promise<ErrorCode> {
   const error = barrierErrorCode(await log.readBarrier())
   if (error !== ErrorCode.NONE) return error
   const { role } = log
   const refused = checkLeader(role, request.currentLeaderEpoch)
   if (refused !== ErrorCode.NONE) return refused
-  // Until the own epoch is committed the high watermark may lie below what was acknowledged before (KIP-207).
+  // Until the leader has committed its epoch, the high watermark may lie below earlier acknowledged records (KIP-207).
   const established = role.kind === 'leader' && role.established
   return established ? ErrorCode.NONE : ErrorCode.OFFSET_NOT_AVAILABLE
 }
 
-/** Answers from what the client may read. For `read_committed`, that waits until the partition has loaded its transactions. */
+/** Calls `answer` with the end of what the client may read. For `read_committed`, first waits for the transaction state to load. */
 async function belowEnd(
   { log, stable }: SearchableRecords,
   request: ListOffsetRequest,
@@ -133,7 +133,7 @@ async function largest(records: SearchableRecords, request: ListOffsetRequest): 
   return orStoreError(() => belowEnd(records, request, async (end) => answerOf(log, await newestByTime(records, end))))
 }
 
-/** The first is the first, whoever leads; that there is none may be for want of what another leader has. */
+/** A match is valid whoever leads. A miss needs confirmed leadership, because a newer leader may have matching records. */
 async function byTimestamp(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetAnswer> {
   const { log } = records
   const search = async (end: Offset): Promise<ListOffsetAnswer> =>
@@ -170,7 +170,7 @@ async function firstAtOrAfter(records: SearchableRecords, timestampMs: number, e
   const below = asOffset(Math.min(end, log.highWatermark))
   if (below <= log.logStart) return undefined
   let from = await seekAnywhere(records, timestampMs, below)
-  // Usually the first batch has it. It has not when what remains of it starts at a log start inside the batch.
+  // Usually the first batch has the match, unless the log start lies inside that batch, after the matching record.
   while (from !== undefined && from < below) {
     const { chunks, next } = await readAnywhere(records, {
       from: asOffset(Math.max(from, log.logStart)),
@@ -186,7 +186,7 @@ async function firstAtOrAfter(records: SearchableRecords, timestampMs: number, e
   return undefined
 }
 
-/** Markers count, as in Kafka: among records with old timestamps, a search past them would read the whole log. */
+/** Transaction markers count, as in Kafka. Among records with old timestamps, skipping them could mean scanning the whole log. */
 function firstIn(bytes: Uint8Array, timestampMs: number, logStart: Offset): Hit | undefined {
   for (const at of header.batchesIn(bytes)) {
     if (header.maxTimestampAt(bytes, at) < timestampMs) continue
@@ -198,9 +198,9 @@ function firstIn(bytes: Uint8Array, timestampMs: number, logStart: Offset): Hit 
 }
 
 /**
- * The first record with the largest timestamp that there is. Segments only say what it is at most: theirs may be of a record above
- * the high watermark, below the log start (where Kafka would name that one, which nobody can read any more) or truncated. So it is
- * looked for, from there down in growing steps and then between the last two: a few look-ups, however large the log is.
+ * Finds the first record with the largest timestamp. A segment's maximum is only an upper bound: its record may be above the high
+ * watermark, truncated, or below the log start (Kafka would return that unreadable record). So this searches down from the bound in
+ * doubling steps and then bisects, which takes a few lookups however large the log is.
  */
 async function newestByTime(records: SearchableRecords, end: Offset): Promise<Hit | undefined> {
   const { log, older } = records

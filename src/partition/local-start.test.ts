@@ -1,4 +1,4 @@
-// A partition whose first records went from this node's disk, while readers may still ask for them.
+// A partition whose first records are no longer on local disk, but can still be requested.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import type { Partition } from './partition.ts'
 import { at, errorOf, produced, producer, values } from './testing/asking.ts'
 import { batchOf, fixture } from './testing/fixture.ts'
 
-/** Four records of one producer; the first two are elsewhere. */
+/** Four records of one producer. The first two are not on local disk. */
 async function begunLater(): Promise<{ log: ReplicatedLogDouble; partition: Partition }> {
   const { log, partition } = fixture()
   for (let i = 0; i < 4; i++) await produced(partition, batchOf([`${i}`], producer(i))).completed
@@ -18,7 +18,7 @@ async function begunLater(): Promise<{ log: ReplicatedLogDouble; partition: Part
   return { log, partition }
 }
 
-test('readers are told that the log begins where it did, and never to pass over what is elsewhere', async () => {
+test('consumers see the original log start, and are never made to skip non-local records', async () => {
   const { partition } = await begunLater()
   assert.equal(await errorOf(partition.fetch(at(1))), ErrorCode.KAFKA_STORAGE_ERROR)
   assert.deepEqual(await values(partition.fetch(at(2))), ['2:2', '3:3'])
@@ -30,7 +30,7 @@ test('readers are told that the log begins where it did, and never to pass over 
   assert.deepEqual(ended, { error: ErrorCode.NONE, leaderEpoch: 1, endOffset: 4 })
 })
 
-test('DeleteRecords moves the start for readers, below the local start too', async () => {
+test('DeleteRecords can move the log start to an offset below the local log start', async () => {
   const { log, partition } = await begunLater()
   assert.deepEqual(await partition.deleteRecords(1), { error: ErrorCode.NONE, logStart: 1 })
   assert.deepEqual([log.logStart, log.localStart], [1, 2])
@@ -39,7 +39,7 @@ test('DeleteRecords moves the start for readers, below the local start too', asy
   assert.deepEqual([log.logStart, log.localStart], [3, 3])
 })
 
-test('after a start what is known of producers comes from a snapshot and the records that are here', async () => {
+test('after a restart, producer state is rebuilt from a snapshot and the local records', async () => {
   const { log, partition } = await begunLater()
   partition.close()
   const { partition: again } = fixture({ log })

@@ -1,4 +1,4 @@
-// A partition whose first records are in the object store only: readers notice nothing but the time that it takes.
+// A partition whose first records are only in tiered storage. Reads from there are transparent to consumers, only slower.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -12,12 +12,12 @@ import { at, errorOf, produced, values } from './testing/asking.ts'
 import { batchOf, fixture, NOW_MS } from './testing/fixture.ts'
 import { FakeRemoteLog } from './testing/fake-remote-log.ts'
 
-/** Ten records, one in each batch; those below 6 are in the store, and those below 4 nowhere else. */
+/** Ten batches of one record each. Offsets below 6 are in tiered storage, and those below 4 are only there. */
 async function tiered() {
   const log = new ReplicatedLogDouble()
   const writer = fixture({ log }).partition
   for (let i = 0; i < 10; i++) {
-    // The newest by time is the second record.
+    // The second record has the largest timestamp.
     const timestampsMs = [NOW_MS + (i === 1 ? 1 : i - 20)]
     await produced(writer, batchOf([`${i}`], { timestampsMs })).completed
   }
@@ -37,7 +37,7 @@ async function elsewhere(
   return readRemote(bounds)
 }
 
-test('what the disk let go of is read elsewhere, up to where the disk goes on', async () => {
+test('locally deleted records are read from tiered storage, up to the local log start', async () => {
   const { partition } = await tiered()
   assert.deepEqual(await values(elsewhere(partition.fetch(at(0)))), ['0:0', '1:1', '2:2', '3:3'])
   assert.deepEqual((await values(partition.fetch(at(4)))).length, 6)
@@ -47,7 +47,7 @@ test('what the disk let go of is read elsewhere, up to where the disk goes on', 
   assert.equal(none.records, undefined)
 })
 
-test('what was here a moment ago, and went while it was read, is read elsewhere', async () => {
+test('records that are deleted locally during a read are read from tiered storage', async () => {
   const { log, partition } = await tiered()
   const { read } = log
   log.read = (request) => {
@@ -57,7 +57,7 @@ test('what was here a moment ago, and went while it was read, is read elsewhere'
   assert.deepEqual(await values(elsewhere(partition.fetch(at(4)))), ['4:4', '5:5'])
 })
 
-test('no error of the store makes a client begin elsewhere', async () => {
+test('no object store error makes a client reset its offset', async () => {
   const { log, older, partition } = await tiered()
   for (const failure of [
     new ObjectStoreError('unavailable', 'it is down'),
@@ -75,7 +75,7 @@ test('no error of the store makes a client begin elsewhere', async () => {
   assert.equal(await errorOf(partition.fetch(at(0))), ErrorCode.OFFSET_OUT_OF_RANGE)
 })
 
-test('offsets are found by time wherever the records are', async () => {
+test('timestamp lookups cover both local and tiered records', async () => {
   const { log, older, partition } = await tiered()
   const offsetAt = async (timestampMs: number) => {
     const found = await partition.listOffset({ timestampMs, currentLeaderEpoch: -1 })
@@ -84,10 +84,10 @@ test('offsets are found by time wherever the records are', async () => {
   assert.equal(await offsetAt(0), 0)
   assert.equal(await offsetAt(NOW_MS - 18), 1)
   assert.equal(await offsetAt(NOW_MS + 2), -1)
-  // The largest timestamp, the first offset here, the last in the store, and the first that is not there.
+  // The largest timestamp, the earliest local offset, the latest tiered offset, and the earliest offset pending upload.
   assert.deepEqual([await offsetAt(-3), await offsetAt(-4)], [1, 4])
   assert.deepEqual([await offsetAt(-5), await offsetAt(-6)], [5, 6])
-  // It moves while the disk is looked through.
+  // The local log start moves while the disk is searched.
   const { seekTimestamp } = log
   log.seekTimestamp = async (timestampMs, below) => {
     void log.release(asOffset(6))
@@ -99,7 +99,7 @@ test('offsets are found by time wherever the records are', async () => {
   assert.equal(await offsetAt(0), `error ${ErrorCode.KAFKA_STORAGE_ERROR}`)
 })
 
-test('a topic that is not tiered has nothing in the store, and nothing to wait for', async () => {
+test('a topic without tiered storage has no tiered or pending offsets', async () => {
   const { log, older } = await tiered()
   const { partition } = fixture({ log, older })
   for (const timestampMs of [-5, -6]) {

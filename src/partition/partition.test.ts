@@ -1,4 +1,4 @@
-// The partition over a double of its log: one that lags its high watermark, loses leadership, answers unknown, is cut back.
+// The partition on a test double of its log, which can delay commits, lose leadership, report unknown outcomes and be truncated.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import { recordsOf } from '../records/read.ts'
 import { at, errorOf, produced, producer, refusal, values } from './testing/asking.ts'
 import { batchOf, fixture, NOW_MS, request } from './testing/fixture.ts'
 
-test('what is produced is read back once it is committed, not before', async () => {
+test('produced records become readable once committed, not before', async () => {
   const { log, partition } = fixture()
   log.autoCommit = false
   const first = produced(partition, batchOf(['a', 'b']))
@@ -26,7 +26,7 @@ test('what is produced is read back once it is committed, not before', async () 
   assert.deepEqual(await values(partition.fetch(at(2))), ['2:c'])
 })
 
-test('whole batches: at least one, and no more than the bytes allow after it', async () => {
+test('a fetch returns complete batches: at least one, and more only within the byte limit', async () => {
   const { partition } = fixture()
   const one = batchOf(['a'])
   await produced(partition, one).completed
@@ -38,7 +38,7 @@ test('whole batches: at least one, and no more than the bytes allow after it', a
   assert.deepEqual(await values(partition.fetch(at(0, { maxBytes: 2 * size }))), ['0:a', '1:b'])
 })
 
-test('a lost majority and a lost leadership are unknown, never success or "not written"', async () => {
+test('losing the majority or leadership gives an unknown outcome, never success or "not written"', async () => {
   const { log, partition } = fixture()
   log.autoCommit = false
   const waiting = produced(partition, batchOf(['a']))
@@ -68,18 +68,18 @@ test('a full disk, too few replicas, and bad batches are refused with their own 
   assert.equal(refusal(partition, transactional, { acks: 1 }), ErrorCode.NOT_ENOUGH_REPLICAS)
 })
 
-test('min.insync.replicas asks for no more replicas than there are', async () => {
+test('min.insync.replicas is capped at the number of replicas', async () => {
   const { log, partition } = fixture({ config: { 'min.insync.replicas': 3 } })
   assert.equal(await produced(partition, batchOf(['a'])).completed, ErrorCode.NONE)
   log.voters = [1, 2].map(asNodeId)
   assert.equal(refusal(partition, batchOf(['b'])), ErrorCode.NOT_ENOUGH_REPLICAS)
   const both = partition.produce({ ...request(batchOf(['b'])), inSyncReplicas: 2 })
   assert.ok(both.kind === 'accepted')
-  // Two are a majority of two: nothing more has to be waited for.
+  // Two replicas are a majority of two, so the commit alone is enough.
   assert.equal(both.voters, undefined)
 })
 
-test('message sizes and timestamps are held to the topic config', () => {
+test('message sizes and timestamps are validated against the topic config', () => {
   const { partition } = fixture({ config: { 'max.message.bytes': 100 } })
   assert.equal(refusal(partition, batchOf(['x'.repeat(100)])), ErrorCode.MESSAGE_TOO_LARGE)
   const late = batchOf(['a', 'b'], { timestampsMs: [NOW_MS, NOW_MS + 3_600_001] })
@@ -98,7 +98,7 @@ test('a batch that does not fit into a frame between nodes is refused, whatever 
   assert.equal(refusal(partition, huge), ErrorCode.MESSAGE_TOO_LARGE)
 })
 
-test('LogAppendTime stamps the broker clock and a right CRC', async () => {
+test("LogAppendTime sets the broker's time and a correct CRC", async () => {
   const { partition } = fixture({ config: { 'message.timestamp.type': 'LogAppendTime' } })
   const result = produced(partition, batchOf(['a'], { timestampsMs: [123] }))
   assert.equal(result.logAppendTimeMs, NOW_MS)
@@ -114,7 +114,7 @@ test('LogAppendTime stamps the broker clock and a right CRC', async () => {
   assert.deepEqual([found.offset, found.timestampMs], [0, NOW_MS])
 })
 
-test('what the producer sent passes bit for bit but for base offset and epoch', async () => {
+test('a batch is stored bit for bit, except for its base offset and leader epoch', async () => {
   const { partition } = fixture()
   for (const codec of ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const) {
     const sent = batchOf(['some', 'values'], { codec })
@@ -129,7 +129,7 @@ test('what the producer sent passes bit for bit but for base offset and epoch', 
   }
 })
 
-test('a duplicate answers the original offset once the original is committed', async () => {
+test('a duplicate returns the original offset once the original is committed', async () => {
   const { log, partition } = fixture()
   log.autoCommit = false
   const original = produced(partition, batchOf(['a', 'b'], producer(0)))
@@ -146,7 +146,7 @@ test('a duplicate answers the original offset once the original is committed', a
   assert.equal(await original.completed, ErrorCode.NONE)
 })
 
-test('a duplicate answers the append time of the original', () => {
+test("a duplicate returns the original's log append time", () => {
   const { clock, partition } = fixture({ config: { 'message.timestamp.type': 'LogAppendTime' } })
   const timeOf = (): number => {
     const result = partition.produce(request(batchOf(['a'], producer(0))))
@@ -158,7 +158,7 @@ test('a duplicate answers the append time of the original', () => {
   assert.equal(timeOf(), NOW_MS)
 })
 
-test('a duplicate of a batch whose fate is unknown is as unknown', async () => {
+test('a duplicate of a batch with an unknown outcome has an unknown outcome too', async () => {
   const { log, partition } = fixture()
   log.autoCommit = false
   produced(partition, batchOf(['a'], producer(0)))
@@ -177,7 +177,7 @@ test('gaps, old epochs and new epochs that do not start at 0 are refused', async
   assert.equal(refusal(partition, batchOf(['c'], producer(1, 0))), ErrorCode.INVALID_PRODUCER_EPOCH)
 })
 
-test('who hands its leadership over refuses all that a producer has under way alike', () => {
+test("during a leadership transfer, all of a producer's in-flight batches get the same error", () => {
   const { log, partition } = fixture()
   produced(partition, batchOf(['a'], producer(0)))
   log.handsOver = true
@@ -187,7 +187,7 @@ test('who hands its leadership over refuses all that a producer has under way al
   produced(partition, batchOf(['b'], producer(1)))
 })
 
-test('waiting readers are woken by commits, elections and the end of the partition', async () => {
+test('waiting readers are woken by commits, elections and closing the partition', async () => {
   const { log, partition } = fixture()
   log.autoCommit = false
   let wakes = 0
@@ -207,7 +207,7 @@ test('waiting readers are woken by commits, elections and the end of the partiti
   assert.equal(wakes, before)
 })
 
-test('offsets out of range: only an established leader says so', async () => {
+test('only an established leader reports an offset as out of range', async () => {
   const { log, partition } = fixture()
   await produced(partition, batchOf(['a'])).completed
   assert.equal(await errorOf(partition.fetch(at(2))), ErrorCode.OFFSET_OUT_OF_RANGE)
@@ -219,7 +219,7 @@ test('offsets out of range: only an established leader says so', async () => {
   assert.equal(await errorOf(partition.fetch(at(2))), ErrorCode.OFFSET_OUT_OF_RANGE)
 })
 
-test('epochs fence, and a client from another history learns where it split', async () => {
+test('leader epochs fence clients, and a diverged client learns the point of divergence', async () => {
   const { log, partition } = fixture()
   await produced(partition, batchOf(['a', 'b'])).completed
   log.loseLeadership()
@@ -249,7 +249,7 @@ test('epochs fence, and a client from another history learns where it split', as
   assert.deepEqual(await values(before), ['2:c'])
 })
 
-test('ListOffsets: latest, earliest, by time and the largest time, below the high watermark', async () => {
+test('ListOffsets: latest, earliest, by timestamp and max timestamp, all below the high watermark', async () => {
   const { log, partition } = fixture()
   const times = (...timestampsMs: number[]) => ({ timestampsMs })
   await produced(partition, batchOf(['a', 'b'], times(1000, 3000))).completed
@@ -278,7 +278,7 @@ test('ListOffsets: latest, earliest, by time and the largest time, below the hig
   assert.deepEqual(await offsetAt(0), [1, 3000])
 })
 
-test('the largest time is that of a record which can still be read', async () => {
+test('the max timestamp belongs to a record that is still readable', async () => {
   const { partition } = fixture()
   const largest = async () => {
     const answer = await partition.listOffset({ timestampMs: -3, currentLeaderEpoch: -1 })
@@ -293,7 +293,7 @@ test('the largest time is that of a record which can still be read', async () =>
   assert.deepEqual(await largest(), [-1, -1])
 })
 
-test('the latest offset is confirmed first, and not known before the epoch is committed', async () => {
+test('the latest offset needs confirmed leadership and a committed leader epoch', async () => {
   const { log, partition } = fixture()
   const latest = () => partition.listOffset({ timestampMs: -1, currentLeaderEpoch: -1 })
   log.barrier = { kind: 'unknown', reason: 'quorum-lost' }
@@ -321,7 +321,7 @@ test('records are deleted up to the high watermark at most', async () => {
   assert.equal((await partition.deleteRecords(-1)).error, ErrorCode.NOT_LEADER_OR_FOLLOWER)
 })
 
-test('retention reaches records without a time too, counted over a change of the leader', async () => {
+test('retention also deletes records without a timestamp, and their age survives a leader change', async () => {
   const { log, clock, partition } = fixture({ config: { 'retention.ms': 1000 } })
   await produced(partition, batchOf(['a'], { timestampsMs: [-1] })).completed
   log.loseLeadership()

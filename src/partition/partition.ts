@@ -1,6 +1,6 @@
-// One partition as clients see it, over its replicated log: appends with producer state and transactions, reads below the high watermark,
-// waiting readers, deletion. It owns no bytes and decides no leadership; both are the log's. Every answer that depends on
-// leadership is taken from the log's role at the moment of the answer.
+// One partition as clients see it, on top of its replicated log: appends with producer state and transactions, reads below the high
+// watermark, waiting readers and deletion. The log owns the data and the leadership. Every result that depends on leadership uses the
+// log's role at the time of the result.
 
 import { Bag, type Placed } from '../base/bag.ts'
 import { isRestoring, type TopicConfigs } from '../base/config/topic-configs.ts'
@@ -29,13 +29,13 @@ import { PartitionTransactions } from './transactions/participant.ts'
 import { StableRecords } from './transactions/stable-records.ts'
 import { countUndelivered } from './transactions/undelivered.ts'
 
-/** Someone who waits for more to read here. */
+/** A reader that waits for new data in a partition. */
 export interface ProgressListener {
   /** The high watermark, the last stable offset or the log start moved, leadership changed, or the partition closed. Must not throw. */
   onProgress(): void
 }
 
-/** What passed through this node, which led the partition then. */
+/** The partition's traffic through this node. */
 export interface Traffic {
   producedBytes: number
   producedRecords: number
@@ -50,11 +50,11 @@ export interface PartitionOptions {
   readonly log: ReplicatedLog
   readonly config: TopicConfigs
   readonly env: Pick<Env, 'clock' | 'log'>
-  /** Shared by the partitions of a node: how many rebuild their producer state at once. */
+  /** Limits concurrent producer state rebuilds across a node's partitions. */
   readonly rebuilds: Limiter
-  /** Of the formats that may be in this node's data directory. */
+  /** The feature level whose formats this node's data directory may hold. */
   readonly formatLevel: () => number
-  /** What of the log is in the object store; absent where this node has none. */
+  /** The part of the log in tiered storage. Absent if this node has no object store. */
   readonly older?: RemoteLog
   /** The topic's cluster link, from this node's current metadata. */
   readonly link?: () => TopicLink | undefined
@@ -171,17 +171,17 @@ export class Partition {
     })
   }
 
-  /** As `StableRecords.lastStableOffset`. Listeners are woken when it becomes known. */
+  /** See `StableRecords.lastStableOffset`. Listeners are woken when it becomes known. */
   get lastStableOffset(): Offset | undefined {
     return this.stable.lastStableOffset
   }
 
-  /** As `StableRecords.abortedIn`. */
+  /** See `StableRecords.abortedIn`. */
   abortedIn(from: Offset, to: Offset): readonly AbortedRange[] | Promise<readonly AbortedRange[]> {
     return this.stable.abortedIn(from, to)
   }
 
-  /** How many of these offsets are markers or aborted records, at least: a consumer's lag leaves them out. */
+  /** A lower bound on the markers and aborted records in the range, which consumer lag excludes. */
   countUndelivered(from: Offset, to: Offset): Promise<number> {
     const { log, stable, producers } = this
     return countUndelivered({ log, stable, ledger: producers.state.ledger }, from, to)
@@ -196,15 +196,15 @@ export class Partition {
   }
 
   /**
-   * Appends one batch of a client. Synchronous up to its place in the log: when it returns, a later call comes after it.
-   * `onceSafe` tells how the commit of an accepted one ends.
+   * Appends one client batch. The append is synchronous, so calls keep their order in the log. For an accepted batch, `onceSafe`
+   * reports the commit outcome.
    */
   produce(request: ProduceRequest): ProduceResult {
     this.linked.forgetCopiedProducers()
     return this.linked.refusal(request.records) ?? appendProduced(this, request, this.#clock.nowMs())
   }
 
-  /** As `produce`, for what a restore sends. */
+  /** Like `produce`, for batches from a restore. */
   restore(records: RestoredRecords): ProduceResult {
     return appendRestored(this, records)
   }
@@ -218,8 +218,8 @@ export class Partition {
   }
 
   /**
-   * KIP-320: where the largest epoch ≤ the one asked ends here. (-1, -1) where none is known, as Kafka answers. Clients reset their
-   * position for that, and another leader may have begun the epoch: so this leadership is confirmed before it is said (law R9).
+   * KIP-320: the end offset of the largest epoch ≤ the requested one, or (-1, -1) if none is known, as in Kafka. Clients reset their
+   * position on (-1, -1), and another leader may have started that epoch, so leadership is confirmed first (law R9).
    */
   async endOfEpoch(request: {
     readonly leaderEpoch: number
@@ -234,20 +234,20 @@ export class Partition {
     return { error: await this.confirmLeadership(), leaderEpoch: -1, endOffset: -1 }
   }
 
-  /** DeleteRecords: `offset` -1 means the high watermark. Answers the new log start once a majority holds it. */
+  /** DeleteRecords. An `offset` of -1 means the high watermark. Returns the new log start offset once a majority has it. */
   async deleteRecords(offset: number): Promise<{ readonly error: ErrorCode; readonly logStart: number }> {
     const refused = checkLeader(this.log.role, -1)
     if (refused !== ErrorCode.NONE) return { error: refused, logStart: -1 }
-    // The high watermark of a leader that is new, or was replaced, may lie below what was acknowledged.
+    // The high watermark of a new or deposed leader may lie below acknowledged records.
     const unconfirmed = await this.confirmLeadership()
     if (unconfirmed !== ErrorCode.NONE) return { error: unconfirmed, logStart: -1 }
     const to = offset === -1 ? this.log.highWatermark : asOffset(offset)
-    // As Kafka: what is only compacted is not deleted from its beginning. What is kept for ever (no policy at all) may be, and what is in
-    // the bucket alone, where the topic was tiered before.
+    // As in Kafka, a compact-only topic rejects DeleteRecords. It is allowed without any cleanup policy, and for records that are
+    // only in tiered storage because the topic used to be tiered.
     const policy = this.config['cleanup.policy']
     const isCompacted = policy.includes('compact') && !policy.includes('delete')
     const isKept = isCompacted && (to <= this.log.logStart || to > this.log.localStart)
-    // A restored log begins where it did.
+    // A restore may set the log start, to match the original.
     if (this.linked.isLinked || (isKept && !this.isRestoring)) {
       return { error: ErrorCode.POLICY_VIOLATION, logStart: -1 }
     }
@@ -267,14 +267,14 @@ export class Partition {
     return commitErrorCode(await this.log.advanceLogStart(to))
   }
 
-  /** Confirms this leadership with a majority, for answers that must not be stale (law R9). */
+  /** Confirms leadership with a majority, for responses that must not be stale (law R9). */
   async confirmLeadership(): Promise<ErrorCode> {
     return barrierErrorCode(await this.log.readBarrier())
   }
 
   /**
-   * Deletes segments past retention.ms and retention.bytes; only an established leader does. Each replica lets go of what is in the bucket
-   * and past local.retention.ms and local.retention.bytes. True when some went.
+   * On an established leader, deletes segments past retention.ms and retention.bytes. On every replica, deletes local copies of
+   * tiered segments past local.retention.ms and local.retention.bytes. Returns true if anything was deleted.
    */
   async applyRetention(): Promise<boolean> {
     if (this.#closed) return false
@@ -288,15 +288,15 @@ export class Partition {
     if (!config['cleanup.policy'].includes('delete')) return isReleased
     if (this.#closed || role.kind !== 'leader' || !role.established) return isReleased
     const start = await this.#oldSegments.expired(config).catch((error: unknown) => {
-      // Whoever reads from the object store has said why that fails, and it is asked again the next time.
+      // The object store reader has already logged the failure, and the next retention check retries.
       if (error instanceof ObjectStoreError) return undefined
       throw error
     })
     if (start === undefined || this.#closed || this.log.role !== role) return isReleased
-    // Where it can't be kept (on a disk without a byte) each replica tries again before its log start moves.
+    // If the producer snapshot cannot be saved (on a completely full disk), each replica retries before its log start moves.
     await this.producers.keepPast(start)
     if (this.#closed || this.log.role !== role) return isReleased
-    // Reading the bucket and writing the snapshot take time, in which an operator may have decided to keep more.
+    // Reading the object store and writing the snapshot take time, during which an operator may have raised the retention.
     if (this.isRestoring || !isSameRetention(config, this.config)) return isReleased
     await this.log.advanceLogStart(start)
     return true
@@ -315,13 +315,13 @@ export class Partition {
     return this.config['remote.storage.enable']
   }
 
-  /** While the disk is full: lets go of some of what is in the bucket too. */
+  /** Frees space on a full disk by deleting some local segments that are also in tiered storage. */
   async makeRoom(): Promise<void> {
-    // Of a topic that is tiered no longer the disk has what is kept: the log start follows the local one.
+    // If tiering has been disabled, local segments must stay, because the log start follows the local log start.
     await this.#release(() => (this.isTiered ? this.#oldSegments.toMakeRoom() : undefined))
   }
 
-  /** `upTo` is asked again after what takes time: the log may have others at the same offsets by then. */
+  /** Deletes local copies of tiered segments. `upTo` is re-evaluated after each wait, because the log may have changed meanwhile. */
   async #release(upTo: () => Offset | undefined): Promise<boolean> {
     const to = await this.#oldSegments.verified(() => (this.#closed ? undefined : upTo()))
     return to !== undefined && this.log.release(to)
@@ -331,14 +331,14 @@ export class Partition {
     return this.config['cleanup.policy'].includes('compact')
   }
 
-  /** Compacts this replica's sealed segments, where the topic is compacted and enough of them is new. */
+  /** Compacts this replica's sealed segments, if the topic is compacted and enough of them is dirty. */
   async compact(pause: () => Promise<void>): Promise<CompactionResult | undefined> {
     if (this.#closed || !this.isCompacted || this.isRestoring) return undefined
     if (this.lastStableOffset === undefined) await this.stable.load()
     return this.#compactor.run(this.config, pause, () => this.isCompacted)
   }
 
-  /** To be called now and then, so that a restart has little to replay even after a kill. */
+  /** Call periodically, so that a restart has little to replay even after a kill. */
   checkpoint(): void {
     this.producers.saveWhereResting()
     this.#abortedIndex.maintain()
@@ -353,14 +353,14 @@ export class Partition {
     this.#listeners.remove(placed)
   }
 
-  /** Stops following the log; those who wait are woken. Call it while the log is open, so that producer state is kept. */
+  /** Stops observing the log and wakes the waiters. Call it while the log is open, so that producer state is saved. */
   close(): void {
     if (this.#closed) return
     this.#closed = true
     this.#abortedIndex.close()
     this.producers.close()
     this.#stopObserving()
-    // While its node stops, the log outlives it for a moment. Nobody keeps then what is known of producers (law R10).
+    // During shutdown the log briefly outlives the partition. Block its log start, because producer state is no longer saved (law R10).
     this.log.observe({ beforeLogStart: () => new Promise<void>(() => {}) })
     this.#wake()
   }

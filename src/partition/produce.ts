@@ -1,5 +1,5 @@
-// A client's batch on its way into the log: leadership, min.insync.replicas, validation, transaction, sequence, append. All of it is
-// synchronous, so that pipelined requests keep their order; only the commit is waited for.
+// The append path of a client's batch: checks leadership, min.insync.replicas, validity, transaction and sequence, then appends. All
+// of it is synchronous, so that pipelined requests keep their order. Only the commit is asynchronous.
 
 import { isRestoring, minInSyncOf, type TopicConfigs } from '../base/config/topic-configs.ts'
 import type { Offset } from '../base/brand.ts'
@@ -26,13 +26,13 @@ import { endOfBatch } from './producers/producer-state.ts'
 import type { ProducerTracker } from './producers/producer-tracker.ts'
 import type { PartitionTransactions } from './transactions/participant.ts'
 
-/** What the coordinator answered for a batch that begins a transaction in this partition. */
+/** The transaction coordinator's response for a batch that begins a transaction in this partition. */
 export type ProduceJoin =
   | ({ readonly kind: 'joined' } & VerifiedJoin)
   | { readonly kind: 'refused'; readonly error: ErrorCode; readonly message: string | null }
 
 export interface ProduceRequest {
-  /** Taken over: base offset and leader epoch are stamped into it. Null or empty is refused. */
+  /** Modified in place: base offset and leader epoch are written into it. Null or empty is rejected. */
   readonly records: Uint8Array | null
   /** -1, 0 or 1. */
   readonly acks: number
@@ -42,7 +42,7 @@ export interface ProduceRequest {
   readonly zstdAllowed: boolean
   /** The cluster's feature level allows timestamps beyond ±2^53. */
   readonly wideTimestampsAllowed?: boolean
-  /** Undefined: the coordinator was not asked. */
+  /** Undefined if the coordinator was not called. */
   readonly join?: ProduceJoin | undefined
   /** A transactional producer raises its epoch with every transaction (transaction version 2). */
   readonly hasEpochPerTransaction?: boolean
@@ -56,7 +56,7 @@ export interface ProduceTarget {
   readonly traffic: Pick<Traffic, 'producedBytes' | 'producedRecords'>
 }
 
-/** Nothing was written. */
+/** The batch was rejected, and nothing was written. */
 export interface ProduceRefused {
   readonly kind: 'refused'
   readonly error: ErrorCode
@@ -64,24 +64,24 @@ export interface ProduceRefused {
   readonly recordErrors: readonly RecordError[]
 }
 
-/** In the log, or there already; `onceSafe` tells how its commit ends. */
+/** The batch was appended, or is a duplicate of one in the log. `onceSafe` reports the commit outcome. */
 export interface ProduceAccepted {
   readonly kind: 'accepted'
-  /** Undefined: there already, but no longer known where. */
+  /** Undefined for a duplicate whose original offset is no longer known. */
   readonly baseOffset: Offset | undefined
   /** -1 unless the topic uses LogAppendTime. */
   readonly logAppendTimeMs: number
-  /** What is to be committed. */
+  /** The log position that must be committed. */
   readonly end: Position
-  /** How many voters must hold it before it is acknowledged; undefined: a majority, as for every commit. */
+  /** How many voters must have the batch before it is acknowledged. Undefined means a majority, as for every commit. */
   readonly voters: number | undefined
 }
 
 export type ProduceResult = ProduceRefused | ProduceAccepted
 
 /**
- * Tells how the commit of what was accepted ended. As with `onceCommitted`, `settle` may be called at once, and must neither throw
- * nor touch a log.
+ * Reports the outcome once an accepted batch is committed on enough replicas, or has failed. As with `onceCommitted`, `settle` may be
+ * called synchronously, and must neither throw nor touch a log.
  */
 export function onceSafe(
   log: ReplicatedLog,
@@ -103,7 +103,7 @@ const RETRIABLE: ReadonlySet<ErrorCode> = new Set([
 export function appendProduced(target: ProduceTarget, request: ProduceRequest, nowMs: number): ProduceResult {
   const result = decide(target, request, nowMs)
   const { records } = request
-  // It may not have been looked at yet.
+  // The batch may not have been validated yet, so check its length.
   if (result.kind === 'refused' && records !== null && records.length >= BATCH_HEADER_BYTES) {
     const { error } = result
     if (RETRIABLE.has(error)) target.producers.judge.refused(records, error)
@@ -112,7 +112,7 @@ export function appendProduced(target: ProduceTarget, request: ProduceRequest, n
   return result
 }
 
-/** Java's producers send a batch of several records that was too large again in pieces, under the sequences that it had. */
+/** The Java producer splits a multi-record batch that was too large, and resends the pieces with the original sequences. */
 function comesInPieces(error: ErrorCode, records: Uint8Array): boolean {
   return error === ErrorCode.MESSAGE_TOO_LARGE && lastOffsetDeltaAt(records, 0) > 0
 }
@@ -163,7 +163,7 @@ function rulesFor(
   }
 }
 
-/** As the topic wants it compressed (`compression.type`). */
+/** Recompresses the batch if the topic's `compression.type` requires it. */
 function asStored(records: Uint8Array, valid: ValidBatch, config: TopicConfigs): Uint8Array {
   const type = config['compression.type']
   const codec = type === 'uncompressed' ? 'none' : type
@@ -176,7 +176,7 @@ function asStored(records: Uint8Array, valid: ValidBatch, config: TopicConfigs):
   return recompressed(records, payload, { codec, level: levels[codec] })
 }
 
-/** What was small enough as it came may have grown. */
+/** Checks the size again, because recompression may have grown the batch. */
 function sizeProblem({ length }: Uint8Array, config: TopicConfigs): ProduceRefused | undefined {
   const batchBytesMax = Math.min(config['max.message.bytes'], BATCH_BYTES_MAX)
   if (length > batchBytesMax) {
@@ -196,7 +196,7 @@ interface NewBatch {
   readonly voters: ProduceAccepted['voters']
 }
 
-/** What min.insync.replicas asks for, where that is more than a majority of either voter set. */
+/** The number of voters that min.insync.replicas requires, if that exceeds a majority of either voter set. */
 function votersBeyondMajority({ log, config }: ProduceTarget): number | undefined {
   if (config['min.insync.replicas'] === 1) return undefined
   const { nodes, sets } = log.voterSet
@@ -214,7 +214,7 @@ function checkProducer(
 ): ProduceResult | undefined {
   const { producers } = target
   if (producerIdAt(records, 0) < 0) return undefined
-  // The client refreshes its metadata and comes again.
+  // The client refreshes its metadata and retries.
   if (!producers.isLoaded) {
     return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'producer state is still being loaded')
   }
@@ -239,7 +239,7 @@ function checkProducer(
         end: endOfBatch(check.original),
         voters,
       }
-    // What lies before is committed with it.
+    // Once the oldest cached batch is committed, so is everything before it.
     case 'old-duplicate':
       return { kind: 'accepted', baseOffset: undefined, logAppendTimeMs: -1, end: endOfBatch(check.oldest), voters }
     default:
@@ -247,7 +247,7 @@ function checkProducer(
   }
 }
 
-/** Undefined unless the batch is outside the transaction that its producer has, or must have. */
+/** Returns an error if the batch does not belong to the transaction that its producer has open or needs; otherwise undefined. */
 function checkTransaction(
   { producers, transactions }: ProduceTarget,
   records: Uint8Array,

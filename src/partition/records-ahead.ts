@@ -1,7 +1,6 @@
-// What a reader may be answered with: an answer begins with a record that is new to it. A compacted or trimmed log has batches of which
-// nothing is left but their offsets, and others that have lost their last records. Clients step over these when something follows; of
-// an answer that has nothing else some make an error, others ask for the same again for ever. Kafka's cleaner removes what is empty, so
-// that none of them had to learn it.
+// Makes every fetch response start with a record that is new to the consumer. A compacted or trimmed log has empty batches, and
+// batches that have lost their last records. Clients skip these if more follows, but on a response with nothing else some fail and
+// others refetch for ever. They never had to handle this, because Kafka's cleaner removes empty batches.
 
 import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from '../records/batch-header.ts'
@@ -9,10 +8,10 @@ import { BadBatchError, recordsWithoutHeaders } from '../records/read.ts'
 import type { StoredBytes } from '../storage/store.ts'
 import { readAnywhere, type WholeLog } from './whole-log.ts'
 
-/** One read of the search: what is gone takes little room. */
+/** The size of each read of the search. Small, because empty batches take little space. */
 const SEARCH_BYTES = 256 * 1024
 
-/** Leaves out the batches that come before the first record from `from` on. Undefined: there is none. */
+/** Drops the batches before the first record at or after `from`. Returns undefined if there is no such record. */
 export function fromFirstRecord(stored: StoredBytes, from: Offset): StoredBytes | undefined {
   const first = stored.chunks[0]
   if (first !== undefined && first.length > 0 && hasRecordFrom(first, 0, from)) return stored
@@ -28,7 +27,7 @@ export function fromFirstRecord(stored: StoredBytes, from: Offset): StoredBytes 
   return undefined
 }
 
-/** The offset of the first batch with a record from `from` on, or the end of what may be read where none lies below that. */
+/** The offset of the first batch that has a record at or after `from`, or `end()` if there is none below it. */
 export async function findRecordAhead(records: WholeLog, from: Offset, end: () => Offset): Promise<Offset> {
   for (let next = from; next < end();) {
     const wanted = { from: next, below: end(), maxBytes: SEARCH_BYTES }
@@ -38,13 +37,13 @@ export async function findRecordAhead(records: WholeLog, from: Offset, end: () =
     next = stored.next
     stored.release?.()
     if (base !== undefined) return asOffset(Math.max(base, from))
-    // The log ends here: it was cut back, or has begun anew, and its high watermark is still the old one.
+    // The log ends here because it was truncated or reset, and its high watermark is stale.
     if (stored.bytes === 0) break
   }
   return end()
 }
 
-/** Only where records are missing from a batch must it be looked into. */
+/** Whether the batch has a record at or after `from`. Decodes the batch only if it has lost records. */
 function hasRecordFrom(bytes: Uint8Array, at: number, from: Offset): boolean {
   const count = header.recordCountAt(bytes, at)
   const base = header.baseOffsetAt(bytes, at)

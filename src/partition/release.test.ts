@@ -1,4 +1,4 @@
-// A partition over a real store: this replica lets go of older records, while readers may still ask for them, and knows their producers.
+// A partition on a real store deletes local copies of old segments, which consumers can still request, and keeps their producer state.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -48,7 +48,7 @@ const writeFour = async (world: World, { store, partition }: Opened): Promise<vo
   }
 }
 
-test('it lets go of whole sealed segments of committed records, once formats allow it and a snapshot is kept', async () => {
+test('only sealed, committed segments are deleted locally, given the feature level and a producer snapshot', async () => {
   const world = new World()
   const all = await opened(world)
   await writeFour(world, all)
@@ -67,12 +67,12 @@ test('it lets go of whole sealed segments of committed records, once formats all
 
   const again = await opened(world)
   assert.deepEqual([again.log.logStart, again.log.localStart, again.log.highWatermark], [0, 3, 4])
-  // Its retry is known, though its record is elsewhere.
+  // Its retry is recognised although the record is no longer local.
   assert.equal(produced(again.partition, batchOf(['0'], producer(0))).baseOffset, 0)
   assert.equal(produced(again.partition, batchOf(['4'], producer(4))).baseOffset, 4)
 })
 
-test('a log that somebody reads as a whole after a start, and one that is compacted, keep all of it', async () => {
+test('compacted logs, and logs that are read in full at startup, keep all their segments locally', async () => {
   const world = new World()
   const all = await opened(world)
   await writeFour(world, all)

@@ -1,4 +1,4 @@
-// Java's producers send a batch that was too large again in pieces, under the sequences that it had.
+// The Java producer splits a batch that was too large, and resends the pieces with the original sequences.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import { batchOf, fixture, request } from './testing/fixture.ts'
 
 function producer() {
   const { partition } = fixture({ config: { 'max.message.bytes': 200 } })
-  /** Its error code. */
+  /** Sends a batch and returns its error code. */
   const send = (values: readonly string[], baseSequence: number): number => {
     const batch = batchOf(values, { producer: { producerId: 7, producerEpoch: 0, baseSequence } })
     const result = partition.produce(request(batch))
@@ -18,9 +18,9 @@ function producer() {
 
 const large = 'x'.repeat(100)
 
-test('what follows a first batch that was too large waits for its pieces', () => {
+test('batches after an oversized first batch wait for its split pieces', () => {
   const { send } = producer()
-  // Both were sent before the first answer.
+  // Both were sent before the first response.
   assert.equal(send([large, large], 0), ErrorCode.MESSAGE_TOO_LARGE)
   const followed = send(['y'], 2)
   assert.deepEqual([send([large], 0), send([large], 1)], [ErrorCode.NONE, ErrorCode.NONE])
@@ -28,7 +28,7 @@ test('what follows a first batch that was too large waits for its pieces', () =>
   assert.equal(send(['y'], 2), ErrorCode.NONE)
 })
 
-test('a single record that is too large comes no more, and holds up nothing', () => {
+test('a single oversized record is not retried, and blocks nothing', () => {
   const { send } = producer()
   assert.equal(send([large.repeat(2)], 0), ErrorCode.MESSAGE_TOO_LARGE)
   assert.equal(send(['y'], 1), ErrorCode.NONE)

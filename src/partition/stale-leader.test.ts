@@ -1,4 +1,4 @@
-// A leader that may have been replaced and has not heard of it: what it must not say (law R9).
+// The responses that a leader must not give while it may have been deposed without knowing (law R9).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,19 +8,19 @@ import { StoreError, type StoredBytes } from '../storage/store.ts'
 import { at, errorOf, produced, values } from './testing/asking.ts'
 import { batchOf, fixture } from './testing/fixture.ts'
 
-test('a leader that may have been replaced does not say what clients would reset their position for', async () => {
+test('a possibly deposed leader returns nothing that makes clients reset their position', async () => {
   const { log, partition } = fixture()
   await produced(partition, batchOf(['a'], { timestampsMs: [10] })).completed
   const byTime = (timestampMs: number) => partition.listOffset({ timestampMs, currentLeaderEpoch: -1 })
   log.barrier = { kind: 'unknown', reason: 'leadership-lost' }
-  // Another node may have taken and committed records from offset 1 on.
+  // Another node may have appended and committed records from offset 1 on.
   assert.equal(await errorOf(partition.fetch(at(2))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   const newer = at(1, { lastFetchedEpoch: 2 })
   assert.equal(await errorOf(partition.fetch(newer)), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   assert.equal((await byTime(11)).error, ErrorCode.NOT_LEADER_OR_FOLLOWER)
   assert.equal((await byTime(-3)).error, ErrorCode.NOT_LEADER_OR_FOLLOWER)
   assert.deepEqual(await partition.deleteRecords(2), { error: ErrorCode.NOT_LEADER_OR_FOLLOWER, logStart: -1 })
-  // What was found below the high watermark is right, whoever leads.
+  // A match below the high watermark is correct, whoever leads.
   assert.equal((await byTime(10)).offset, 0)
   log.barrier = { kind: 'committed' }
   assert.equal(await errorOf(partition.fetch(at(2))), ErrorCode.OFFSET_OUT_OF_RANGE)
@@ -30,7 +30,7 @@ test('a leader that may have been replaced does not say what clients would reset
   assert.equal((await partition.deleteRecords(2)).error, ErrorCode.OFFSET_OUT_OF_RANGE)
 })
 
-test('records that came while the leadership was being confirmed are found', async () => {
+test('records that arrive while leadership is being confirmed are found', async () => {
   const { log, partition } = fixture()
   const barrier = Promise.withResolvers<CommitOutcome>()
   log.readBarrier = () => barrier.promise
@@ -42,11 +42,11 @@ test('records that came while the leadership was being confirmed are found', asy
   assert.equal((await listed).offset, 1)
 })
 
-test('nor that an epoch is unknown, for which consumers reset their position too', async () => {
+test('a possibly deposed leader does not report an unknown epoch, which also makes consumers reset', async () => {
   const { log, partition } = fixture()
   await produced(partition, batchOf(['a'])).completed
   log.barrier = { kind: 'unknown', reason: 'leadership-lost' }
-  // The consumer's committed offset is of epoch 2, which another node leads; its metadata is of epoch 1.
+  // The consumer's committed offset has epoch 2, which another node leads, but its metadata has epoch 1.
   const asked = { leaderEpoch: 2, currentLeaderEpoch: 1 }
   assert.deepEqual(await partition.endOfEpoch(asked), {
     error: ErrorCode.NOT_LEADER_OR_FOLLOWER,
@@ -57,7 +57,7 @@ test('nor that an epoch is unknown, for which consumers reset their position too
   assert.equal((await partition.endOfEpoch(asked)).error, ErrorCode.NONE)
 })
 
-test('nor that an offset is gone, where its log began anew under another leader while it was read from disk', async () => {
+test('no offset is reported out of range if a new leader reset the log during a disk read', async () => {
   const { log, partition } = fixture()
   await produced(partition, batchOf(['a'])).completed
   const disk = Promise.withResolvers<StoredBytes>()

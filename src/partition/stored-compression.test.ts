@@ -1,4 +1,4 @@
-// compression.type: batches lie in the log as the topic says, and hold the same records under the same sequences.
+// compression.type: batches are stored with the topic's codec, and keep their records and sequences.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import { codecOf } from '../records/codecs.ts'
 import { at, produced, producer, refusal, values } from './testing/asking.ts'
 import { batchOf, fixture } from './testing/fixture.ts'
 
-test('a topic that says how it is compressed holds batches so, however they came', async () => {
+test('a topic with a compression.type stores batches with that codec, however they arrived', async () => {
   const text = 'the same again, '.repeat(50)
   for (const type of ['gzip', 'snappy', 'lz4', 'zstd', 'uncompressed'] as const) {
     const { partition } = fixture({ config: { 'compression.type': type } })
@@ -34,7 +34,7 @@ test('a topic that says how it is compressed holds batches so, however they came
   }
 })
 
-test('a batch that is too large as the topic stores it is refused', () => {
+test('a batch that is too large after recompression is rejected', () => {
   const config = { 'compression.type': 'uncompressed', 'max.message.bytes': 1000 } as const
   const { partition } = fixture({ config })
   const large = batchOf(['x'.repeat(2000)], { codec: 'gzip' })

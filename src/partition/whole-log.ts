@@ -1,5 +1,4 @@
-// A partition's log as readers see it: from its start on, wherever the records are. What this node's disk let go of is read from the object
-// store, up to where the disk goes on.
+// A partition's complete log as readers see it. Offsets below the local log start are read from tiered storage, the rest from disk.
 
 import { asOffset, type Offset } from '../base/brand.ts'
 import type { RemoteLog } from '../replicated-log/remote-log.ts'
@@ -8,13 +7,13 @@ import { type ReadRequest, StoreError, type StoredBytes } from '../storage/store
 
 export interface WholeLog {
   readonly log: Pick<ReplicatedLog, 'localStart' | 'read'>
-  /** Undefined: all there is is on this disk. */
+  /** The part in tiered storage. Undefined if all data is local. */
   readonly older: RemoteLog | undefined
 }
 
 type SeekableLog = Pick<ReplicatedLog, 'id' | 'logStart' | 'seekTimestamp'>
 
-/** As ReplicatedLog.read; fails with ObjectStoreError, too. It may take long below the local start. */
+/** Like `ReplicatedLog.read`, but falls back to tiered storage, which may be slow or fail with ObjectStoreError. */
 export async function readAnywhere({ log, older }: WholeLog, request: ReadRequest): Promise<StoredBytes> {
   try {
     return await log.read(request)
@@ -24,7 +23,7 @@ export async function readAnywhere({ log, older }: WholeLog, request: ReadReques
   return readOlder({ log, older }, request)
 }
 
-/** What the log said `not-local` to: perhaps only a moment ago it was here. */
+/** Reads from tiered storage after the local log failed with `not-local`. The data may have been local until a moment ago. */
 export async function readOlder(
   { log, older }: WholeLog & { readonly older: RemoteLog },
   request: ReadRequest,
@@ -33,7 +32,7 @@ export async function readOlder(
   try {
     return await older.read({ ...request, below })
   } catch (error) {
-    // The log says where it begins. That the object store does not have it says nothing about that.
+    // Only the log defines the log start offset, so data that the object store lacks is not out of range.
     if (!(error instanceof StoreError) || error.code !== 'offset-out-of-range') throw error
     throw new StoreError('not-local', error.message)
   }
@@ -44,8 +43,8 @@ export function isElsewhere(error: unknown): boolean {
 }
 
 /**
- * As ReplicatedLog.seekTimestamp. What leaves the disk while it is looked through is looked for once more. Fails where part of the log
- * can't be looked through: what comes first there is not known.
+ * Like `ReplicatedLog.seekTimestamp`, across tiered and local data. Retries if the local log start moves during the search. Fails if
+ * part of the log cannot be searched, because the first match could be there.
  */
 export async function seekAnywhere(
   { log, older }: WholeLog & { readonly log: SeekableLog },

@@ -1,4 +1,4 @@
-// Two nodes, as each is for the other: what it may lead, ask and say there.
+// Tests two connected nodes: leader eligibility, RPCs and frames between them.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -21,14 +21,14 @@ const ADDRESSES: readonly PeerAddress[] = [ONE, TWO].map((nodeId) => ({
   port: RAFT_PORT,
 }))
 const FRAME_BYTES_MAX = 8 << 20
-/** The kind of frames that the groups above know, in these tests. */
+/** The frame kind that the replication layer recognizes in these tests. */
 const KNOWN_KIND = 200
 const METHOD = 99
 
 class Member {
   readonly cluster: ClusterNode
   readonly env: Env
-  /** Directories that have taken the place of others, by those. */
+  /** Maps a lost directory to the directory that replaced it. */
   readonly replaced = new Map<string, string>()
   readonly frames: string[] = []
   readonly store
@@ -84,14 +84,14 @@ class Member {
     })
   }
 
-  /** Whether it is fit to lead, takes replicas, and may lead. */
+  /** Returns `isLeaderEligible`, `takesReplicas` and `mayLead` for the node. */
   says(node: typeof ONE): boolean[] {
     const { cluster } = this
     return [cluster.isLeaderEligible(node), cluster.takesReplicas(node), cluster.mayLead(node)]
   }
 }
 
-/** They have had time to meet. */
+/** Starts two nodes and gives them time to connect. */
 async function twoNodes(before: (one: Member) => void = () => {}) {
   const simulation = new Simulation(1)
   const one = new Member(simulation, 1, { min: 1, max: 2 })
@@ -103,7 +103,7 @@ async function twoNodes(before: (one: Member) => void = () => {}) {
   return { simulation, one, two, pass }
 }
 
-test('which build another node is, and whether what they send is encrypted, is known while they are connected', async () => {
+test("a peer's build, and whether its connections are encrypted, are known while it is connected", async () => {
   const { simulation, one, pass } = await twoNodes()
   const { cluster } = one
   assert.deepEqual(cluster.buildOf(ONE)?.levels, { min: 1, max: 2 })
@@ -115,7 +115,7 @@ test('which build another node is, and whether what they send is encrypted, is k
   assert.equal(cluster.encryptsWith(TWO), undefined)
 })
 
-test('that a node was told to stop is forgotten when another process runs there', async () => {
+test("a node's stop signal is forgotten when it restarts", async () => {
   const { simulation, one, two, pass } = await twoNodes()
   two.cluster.stopOrder.begin()
   await simulation.settle(one.cluster.stopOrder.exchange())
@@ -126,7 +126,7 @@ test('that a node was told to stop is forgotten when another process runs there'
   assert.ok(!one.cluster.stopOrder.isTold(TWO))
 })
 
-test('R8, R5: nodes may lead that are up, whose disks have room, and that are no suspects', async () => {
+test('R8, R5: a node may lead if it is up, has disk space and is not suspect', async () => {
   const { simulation, one, two, pass } = await twoNodes()
   const good = [true, true, true]
   const changes = [
@@ -149,7 +149,7 @@ test('R8, R5: nodes may lead that are up, whose disks have room, and that are no
   assert.deepEqual([one.says(ONE), one.says(TWO)], [good, [false, false, false]])
 })
 
-test('what the groups say goes to them; a frame that nobody knows ends the session, and nothing else', async () => {
+test('group frames go to the handlers, and a frame of an unknown kind only ends the session', async () => {
   const { one, two, pass } = await twoNodes()
   assert.ok(two.cluster.send(ONE, 'control', [Uint8Array.of(KNOWN_KIND, 1, 2)]))
   await pass(100)
@@ -163,7 +163,7 @@ test('what the groups say goes to them; a frame that nobody knows ends the sessi
   assert.deepEqual(one.frames.at(-1), `2 ${KNOWN_KIND} 0`)
 })
 
-test('calls are refused while much waits to be sent; what the groups say is not', async () => {
+test('RPCs are refused while the send backlog is large, but group frames are not', async () => {
   const { simulation, two, pass } = await twoNodes()
   const { cluster } = two
   const call = () => cluster.calls.call(ONE, METHOD, new Uint8Array(), 1_000)
@@ -176,7 +176,7 @@ test('calls are refused while much waits to be sent; what the groups say is not'
   assert.deepEqual(await simulation.settle(call()), Uint8Array.of(2))
 })
 
-test('a call to a node that is not connected fails at once', async () => {
+test('an RPC to a node that is not connected fails at once', async () => {
   const { simulation, one, pass } = await twoNodes()
   simulation.host(hostName(2)).kill()
   await pass(100)
@@ -184,7 +184,7 @@ test('a call to a node that is not connected fails at once', async () => {
   await assert.rejects(simulation.settle(call), new CallError("node 2 can't be reached"))
 })
 
-/** What node 1 says to the client that node 2 is, before the connection ends. */
+/** Connects node 2 as a client of node 1, and returns what it receives before the connection closes. */
 async function askAsClient(simulation: Simulation, { cluster }: Member): Promise<string> {
   const connected = cluster.connectClient(ONE, 1_000).catch((error: unknown) => {
     assert.ok(error instanceof NetError && error.code === 'ECONNRESET')
@@ -207,14 +207,14 @@ function greetClients({ cluster }: Member): void {
   })
 }
 
-test('the clients that other nodes are end at once until somebody takes them', async () => {
+test('client connections from other nodes are closed at once until a handler is set', async () => {
   const { simulation, one, two } = await twoNodes()
   assert.equal(await askAsClient(simulation, two), '')
   greetClients(one)
   assert.equal(await askAsClient(simulation, two), 'hello 2')
 })
 
-test('R6: of a directory whose place another has taken nothing counts but what it says to join the cluster', async () => {
+test('R6: all frames from a replaced directory are ignored, except formation messages', async () => {
   const { simulation, one, two, pass } = await twoNodes((node) => node.replaced.set('d2', 'd2+1.x'))
   greetClients(one)
   const formation = formationOf(one)
@@ -231,7 +231,7 @@ test('R6: of a directory whose place another has taken nothing counts but what i
   assert.deepEqual(formation.missing, [])
 })
 
-/** It listens, and forms nothing. */
+/** A formation that only receives messages and never forms a cluster. */
 function formationOf({ cluster, env, store }: Member): Formation {
   const { timers, log } = env
   const { directoryId, presentId, replacedDirectories } = store

@@ -1,6 +1,5 @@
-// This node among the others: its connections with them, who of them lives and is fit, which builds they are, what they may ask of each
-// other, and how their cluster forms. It knows nodes, no groups: whoever replicates above it is told what concerns groups, and gets the
-// frames that are theirs.
+// This node's view of the cluster: peer connections, liveness, disk health, peer builds, RPCs and cluster formation. It deals with
+// nodes, not Raft groups. The replication layer above is notified of events that concern groups, and receives their frames.
 
 import { assert } from '../base/assert.ts'
 import type { NodeId } from '../base/brand.ts'
@@ -27,7 +26,7 @@ import { type Lane, type NodeIdentity, type PeerAddress, type PeerState, Transpo
 
 export interface ClusterTiming {
   readonly heartbeatMs: number
-  /** Silence after which a node counts as gone. */
+  /** A node is considered down after it has been silent this long. */
   readonly electionTimeoutMs: number
 }
 
@@ -38,9 +37,9 @@ export interface ClusterNodeOptions {
     Store,
     'directoryId' | 'presentId' | 'replacedDirectories' | 'levelAge' | 'suspect' | 'full' | 'flush'
   >
-  /** The others; empty on a node by itself, where nothing listens. */
+  /** The other nodes. Empty on a standalone node, which has no listener. */
   readonly peers: readonly NodeId[]
-  /** That this node knows. */
+  /** The feature levels that this node supports. */
   readonly levels: LevelRange
 }
 
@@ -48,7 +47,7 @@ export interface JoinOptions {
   readonly env: Env
   readonly timing: ClusterTiming
   readonly listen: { readonly host: string; readonly port: number }
-  /** The others. */
+  /** The other nodes. */
   readonly peers: readonly PeerAddress[]
   readonly secret?: Uint8Array
   /** See TransportOptions. */
@@ -57,24 +56,24 @@ export interface JoinOptions {
   readonly handlers: ClusterHandlers
 }
 
-/** What concerns groups. Called synchronously, in the order of what happened. */
+/** Callbacks for the replication layer. They are called synchronously, in event order. */
 export interface ClusterHandlers extends Pick<
   LivenessHandlers,
   'onClaim' | 'onClaimGone' | 'onHigherEpoch' | 'epochOf'
 > {
   onPeerUp(peer: NodeId): void
   onPeerDown(peer: NodeId): void
-  /** What waited to be sent to the peer has gone. */
+  /** The send backlog for the peer has drained. */
   onDrain(peer: NodeId): void
-  /** A frame of a kind that is not the cluster's; `reader` is past the kind. False: nobody knows that kind. */
+  /** Handles a frame of a kind that `ClusterNode` does not handle. `reader` is past the kind byte. Returns false if the kind is unknown. */
   onFrame(from: NodeIdentity, kind: number, reader: Reader): boolean
   /** Law R8: whether this node may campaign. */
   onFit(fit: boolean): void
-  /** Law R8: others should lead in this node's place. Called again and again while they should. */
+  /** Law R8: this node should transfer its leaderships. Called repeatedly for as long as that holds. */
   onHandOver(): void
 }
 
-/** Past so many bytes on the control lane calls and answers are refused; what the groups say is not. */
+/** RPC requests and responses are refused while more than this is queued on the control lane. Raft messages are not. */
 const CALL_PENDING_BYTES_MAX = 4 << 20
 
 const NO_PEERS: ReadonlySet<NodeId> = new Set()
@@ -95,7 +94,7 @@ export class ClusterNode {
   #onClient: ((from: NodeId, connection: Connection) => void) | undefined
   #onMemberRequest: ((from: NodeIdentity, connection: Connection) => void) | undefined
 
-  /** A node by itself is complete with this; one of several then joins the others. */
+  /** A standalone node needs nothing more. A node with peers must then call `join`. */
   constructor({ env, nodeId, store, peers, levels }: ClusterNodeOptions) {
     this.nodeId = nodeId
     this.store = store
@@ -118,7 +117,7 @@ export class ClusterNode {
     })
   }
 
-  /** Listens for the other nodes when it resolves. Fails with NetError or TransportConfigError. */
+  /** Resolves once the node listens for its peers. Fails with NetError or TransportConfigError. */
   async join(options: JoinOptions): Promise<void> {
     const { env, timing, handlers, frameBytesMax, listen, peers, secret, encryption } = options
     const liveness = this.#watchPeers(env, timing, handlers)
@@ -190,7 +189,7 @@ export class ClusterNode {
     })
   }
 
-  /** Law R8: unfit, it does not campaign; unfit or full, it hands over as long as it leads anything. */
+  /** Law R8: with a stalled disk the node does not campaign, and with a stalled or full disk it transfers its leaderships. */
   #watchDisk({ clock, timers }: Env, handlers: ClusterHandlers): DiskHealth {
     const diskHealth = new DiskHealth({
       clock,
@@ -208,7 +207,7 @@ export class ClusterNode {
 
   // ── The other nodes ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** The other nodes. The list is replaced when a node joins or is removed, so do not keep it. */
+  /** The other nodes. The list is replaced when a node joins or is removed, so do not cache it. */
   get peers(): readonly NodeId[] {
     return this.#peers
   }
@@ -224,7 +223,7 @@ export class ClusterNode {
     return this.#transport?.peers() ?? []
   }
 
-  /** Who lives, and what the nodes claim to lead; undefined on a node by itself, and before it has joined the others. */
+  /** Tracks which nodes are up and which groups they lead. Undefined on a standalone node, and before `join`. */
   get liveness(): Liveness | undefined {
     return this.#liveness
   }
@@ -233,28 +232,28 @@ export class ClusterNode {
     return this.#liveness?.isUp(node) ?? false
   }
 
-  /** By the monotonic clock, when the peer was last found to be up; undefined: never. */
+  /** The monotonic time at which the peer last came up, or undefined if it never did. */
   upSinceMs(peer: NodeId): number | undefined {
     return this.#upSinceMs.get(peer)
   }
 
-  /** Of the peer's process, while its connections stand. */
+  /** The boot id of the peer's process, or undefined while it is not connected. */
   bootIdOf(peer: NodeId): string | undefined {
     return this.#transport?.identityOf(peer)?.bootId
   }
 
-  /** Whether everything is encrypted that the peer and this node send each other; undefined: they are not connected. */
+  /** Whether all traffic between the peer and this node is encrypted. Undefined if they are not connected. */
   encryptsWith(peer: NodeId): boolean | undefined {
     const state = this.#transport?.peerState(peer)
     return state?.connected === true ? state.encrypted : undefined
   }
 
-  /** Why it is not reached, in words for people; undefined: it is, or nobody knows yet. */
+  /** A human-readable reason why the peer is unreachable. Undefined if it is reachable or the reason is not known yet. */
   troubleWith(peer: NodeId): string | undefined {
     return this.#transport?.peerState(peer)?.trouble
   }
 
-  /** These nodes, as in `node 2 (the name n2 is not known), node 3`. */
+  /** Formats nodes with their connection problems, for example `node 2 (the name n2 is not known), node 3`. */
   named(nodes: readonly NodeId[]): string {
     const nameOf = (node: NodeId): string => {
       const trouble = this.troubleWith(node)
@@ -263,12 +262,12 @@ export class ClusterNode {
     return nodes.map(nameOf).join(', ')
   }
 
-  /** Which build runs there; undefined: it is not up, or has not said so yet. */
+  /** The build that the node runs. Undefined if it is down or has not reported its build yet. */
   buildOf(node: NodeId): BuildFacts | undefined {
     return node === this.nodeId ? this.#levels.own : this.#levels.of(node)
   }
 
-  /** False: not taken. Control frames that are not taken are lost, as on a broken connection. */
+  /** Returns false if the frame is refused. A refused control frame is lost, as on a broken connection. */
   send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
     return this.#transport?.send(to, lane, frame, notes) ?? false
   }
@@ -283,12 +282,12 @@ export class ClusterNode {
     this.#transport?.flush(lane)
   }
 
-  /** Who takes the connections by which other nodes are Kafka clients of this one; before that they end at once. */
+  /** Sets the handler for Kafka client connections from other nodes. Until then they are closed at once. */
   takeClients(onClient: (from: NodeId, connection: Connection) => void): void {
     this.#onClient = onClient
   }
 
-  /** As such a client of another node. Fails with NetError, with the code NOT_TAKEN where its build knows of none. */
+  /** Connects to another node as a Kafka client. Fails with NetError, with code NOT_TAKEN if the peer's build does not support it. */
   connectClient(to: NodeId, timeoutMs: number): Promise<Connection> {
     assert(this.#transport !== undefined, 'a node by itself has no other to connect to')
     return this.#transport.connectClient(to, timeoutMs)
@@ -309,14 +308,14 @@ export class ClusterNode {
     return (this.#transport?.pendingBytes(to, 'control') ?? 0) <= CALL_PENDING_BYTES_MAX
   }
 
-  // ── Who may lead ────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Leader eligibility ──────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Whether this node may campaign (law R8). */
   get fit(): boolean {
     return this.#diskHealth?.fit ?? true
   }
 
-  /** How long a sync of this node's disk takes at present. */
+  /** The current sync latency of this node's disk. */
   get syncMs(): number {
     return this.#diskHealth?.syncMs ?? 0
   }
@@ -326,15 +325,15 @@ export class ClusterNode {
     return this.#diskHealth?.fullPeers ?? NO_PEERS
   }
 
-  /** Fit to take a leadership: up, its disk answers and has room (law R8). */
+  /** True if the node can take over a leadership: it is up, and its disk is responsive and not full (law R8). */
   isLeaderEligible(node: NodeId): boolean {
     if (node === this.nodeId) return this.#diskHealth?.mayTakeOver ?? true
     return this.isUp(node) && (this.#diskHealth?.mayPeerTakeOver(node) ?? true)
   }
 
   /**
-   * Up, and what it creates is no suspect, as it has said itself (law R5): a group of which too many voters begin as suspects is never
-   * led.
+   * True if the node is up and has reported that its new replicas are not suspect (law R5). A group in which too many voters start as
+   * suspects never elects a leader.
    */
   takesReplicas(node: NodeId): boolean {
     return node === this.nodeId ? !this.store.suspect : this.#diskHealth?.isPeerTrusted(node) === true
@@ -354,7 +353,7 @@ export class ClusterNode {
     this.#diskHealth?.leave()
   }
 
-  /** It is needed after all, so it may lead again; others still do without it. */
+  /** Reverts `leave` because the node is still needed, so it may lead again. Peers still count it as leaving in their stop order. */
   stay(): void {
     this.#diskHealth?.stay()
   }
@@ -389,7 +388,7 @@ export class ClusterNode {
     }
   }
 
-  /** Law R6: not so a directory whose place another one has taken, nor one that this node has not accepted. */
+  /** Law R6: returns false for a directory that has been replaced, or a replacement that this node has not accepted. */
   #counts({ directoryId }: NodeIdentity): boolean {
     return this.store.replacedDirectories.current(voterOf(directoryId)) === directoryId
   }

@@ -1,5 +1,5 @@
-// One definition per RPC between nodes (decision 0063). The caller's and the handler's types, the encoding, the check of every body that
-// arrives, and the test whether a peer has the RPC all follow from it.
+// One definition per RPC between nodes (decision 0063). The caller's and handler's types, the encoding, the validation of every
+// incoming body, and the check whether a peer supports the RPC are all derived from it.
 
 import type { NodeId } from '../base/brand.ts'
 import type { LevelRange } from '../base/format-level.ts'
@@ -33,7 +33,7 @@ export class MalformedRpcError extends CallError {}
 const LAST_CALL_OF_FIRST_RELEASE = CallMethod.ACCEPT_NEW_DISK
 
 export class RpcDefinition<Request, Response> {
-  /** With the kind, if there is one. */
+  /** The RPC's name, followed by its kind if it has one. */
   readonly name: string
   readonly id: number
   readonly kind: number | undefined
@@ -84,8 +84,8 @@ export class RpcDefinition<Request, Response> {
   }
 
   /**
-   * Answers the RPC on this node. A malformed request never reaches `handler`. Its sender gets a CallError, as when the handler throws,
-   * or the response that `refusal` makes of the error's message.
+   * Serves the RPC on this node. A malformed request never reaches `handler`. Its sender gets a CallError, as when the handler
+   * throws, or the response that `refusal` builds from the error message.
    */
   serve(
     transport: RpcTransport | undefined,

@@ -1,4 +1,4 @@
-// When a node calls its disk stalled or full, whom it tells, and what it makes of what others say (law R8).
+// Tests when a node declares its disk stalled or full, how it reports that, and how it treats its peers' reports (law R8).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -10,9 +10,9 @@ const two = asNodeId(2)
 
 class Watched {
   readonly time = new FakeClock()
-  /** What the node said of itself, and what it was told to do. */
+  /** The statuses that the node published and the callbacks that it received. */
   readonly trace: string[] = []
-  /** Flushes that have not ended. */
+  /** Pending flushes. */
   readonly flushes: (() => void)[] = []
   stalls = false
   full = false
@@ -38,7 +38,7 @@ class Watched {
   }
 }
 
-test('a disk that answers is asked four times a second, and says nothing after the first word', async () => {
+test('a healthy disk is probed four times a second, and only the initial status is published', async () => {
   const watched = new Watched()
   watched.diskHealth.start()
   await watched.time.advance(5_000)
@@ -46,7 +46,7 @@ test('a disk that answers is asked four times a second, and says nothing after t
   assert.ok(watched.diskHealth.fit)
 })
 
-test('a disk that does not answer for a second is stalled: said once, handed over until it answers', async () => {
+test('a disk that hangs for a second is reported stalled once, and leaderships move away until it responds', async () => {
   const watched = new Watched()
   watched.stalls = true
   watched.diskHealth.start()
@@ -68,7 +68,7 @@ test('a disk that does not answer for a second is stalled: said once, handed ove
   assert.deepEqual(watched.takeTrace(), [])
 })
 
-test('a disk that stalls again and again is slow: it is given longer each time, until it has been well for long', async () => {
+test('a disk that stalls repeatedly gets a longer timeout each time, until it has been healthy for a long time', async () => {
   const watched = new Watched()
   watched.diskHealth.start()
   const stall = async (): Promise<number> => {
@@ -86,7 +86,7 @@ test('a disk that stalls again and again is slow: it is given longer each time, 
   assert.equal(await stall(), 1_000)
 })
 
-test('how long a flush takes is known, also while it is out', async () => {
+test('flush latency is reported, including that of a pending flush', async () => {
   const watched = new Watched()
   watched.diskHealth.start()
   await watched.time.advance(1_000)
@@ -108,7 +108,7 @@ test('how long a flush takes is known, also while it is out', async () => {
   assert.ok(watched.diskHealth.syncMs < 100, 'a long stall is forgotten as soon as a short one')
 })
 
-test('a slow disk that stalls again later is given its second again', async () => {
+test('a slow disk that stalls again much later is back to the one-second timeout', async () => {
   const watched = new Watched()
   watched.stalls = true
   watched.diskHealth.start()
@@ -121,7 +121,7 @@ test('a slow disk that stalls again later is given its second again', async () =
   assert.deepEqual(watched.takeTrace(), ['say 1 1', 'unfit', 'hand over'])
 })
 
-test('a full disk is said, and handed over until it has room; but somebody must lead, so it campaigns', async () => {
+test('a node with a full disk reports it and transfers its leaderships, but still campaigns', async () => {
   const watched = new Watched()
   watched.diskHealth.start()
   watched.full = true
@@ -134,7 +134,7 @@ test('a full disk is said, and handed over until it has room; but somebody must 
   assert.ok(watched.diskHealth.mayTakeOver)
 })
 
-test('time in which the process itself stood still says nothing of its disk', async () => {
+test('a pause of the process does not count as a disk stall', async () => {
   const watched = new Watched()
   watched.stalls = true
   watched.diskHealth.start()
@@ -147,7 +147,7 @@ test('time in which the process itself stood still says nothing of its disk', as
   assert.deepEqual(watched.takeTrace(), ['say 1 0'])
 })
 
-test('a node that is about to stop is unfit at once, whatever its disk does', async () => {
+test('a stopping node is ineligible to lead at once, whatever the state of its disk', async () => {
   const watched = new Watched()
   watched.diskHealth.start()
   await watched.time.advance(10)
@@ -157,7 +157,7 @@ test('a node that is about to stop is unfit at once, whatever its disk does', as
   assert.ok(!watched.diskHealth.fit)
 })
 
-test('a node that has ended asks and says nothing any more', async () => {
+test('a closed node stops probing and publishing', async () => {
   const watched = new Watched()
   watched.stalls = true
   watched.diskHealth.start()
@@ -170,7 +170,7 @@ test('a node that has ended asks and says nothing any more', async () => {
   assert.equal(watched.time.timerCount, 0)
 })
 
-test('a peer is unfit while it says so, in this version or a later one; a new process of it has said nothing', () => {
+test('a peer is ineligible while its status says so, in this or a later version, and a restart clears that', () => {
   const { diskHealth } = new Watched()
   assert.ok(diskHealth.mayPeerTakeOver(two))
   for (const [status, fit] of [
@@ -192,7 +192,7 @@ test('a peer is unfit while it says so, in this version or a later one; a new pr
   assert.ok(diskHealth.mayPeerTakeOver(two))
 })
 
-test('a node says while what it creates is a suspect; who has not said otherwise is taken for one', async () => {
+test('a node reports while its new replicas are suspect, and a peer is suspect until it reports otherwise', async () => {
   const watched = new Watched()
   watched.suspect = true
   watched.diskHealth.start()

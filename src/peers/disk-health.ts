@@ -1,24 +1,24 @@
-// Whether the disks of the nodes answer and have room (law R8). A node whose journal has not synced for a while is unfit, not
-// dead: it says so in its status, does not campaign, and hands its leaderships to nodes that are fit, where there are any that
-// hold everything. One whose disk is full hands over too, but campaigns all the same: somebody must lead for records to be read
-// and deleted, also where all disks are full.
+// Tracks whether the nodes' disks are responsive and have free space (law R8). A node whose journal has not synced for a while is
+// unfit, not dead: it reports that in its status, does not campaign, and transfers its leaderships to healthy nodes that are caught
+// up, if there are any. A node with a full disk also transfers its leaderships but still campaigns, because reading and deleting
+// records needs a leader even when all disks are full.
 
 import type { NodeId } from '../base/brand.ts'
 import type { Clock, Timer, Timers } from '../env/env.ts'
 
 const PROBE_MS = 250
 const STALLED_MS = 1_000
-/** A disk that was called stalled and answered after all is slow rather: each time it is given twice as long, up to here. */
+/** A stalled disk that responds after all is merely slow, so its stall timeout doubles each time, up to this limit. */
 const STALLED_MS_MAX = 2_000
-/** A disk that has answered for so long again is as good as any. */
+/** After a stall, a disk is considered healthy again once it has been responsive for this long. */
 const STEADY_MS = 5_000
 
-/** Elections are given no more time than some of these. */
+/** Caps the reported sync latency, since election timeouts are extended by a multiple of it. */
 const SYNC_MS_MAX = 1_000
 
 const NOTHING_MS = 0.1
 
-/** Status of a node: u8 version, u8 flags. Versions may append to it. */
+/** A node's status is a u8 version and u8 flags. Later versions may append fields. */
 const STATUS_VERSION = 1
 const UNFIT = 1
 const FULL = 2
@@ -29,13 +29,13 @@ export interface DiskHealthOptions {
   readonly timers: Timers
   /** Resolves when everything that was written is durable. */
   readonly flush: () => Promise<void>
-  /** Whether the disk refuses appends for want of room. */
+  /** Whether appends are rejected for lack of disk space. */
   readonly isFull: () => boolean
-  /** Law R5: whatever replica this node creates is a suspect. */
+  /** Law R5: whether every replica that this node creates starts as a suspect. */
   readonly isSuspect: () => boolean
-  /** Of this node. */
+  /** Called when this node's `fit` changes. */
   readonly onChanged: (fit: boolean) => void
-  /** With every probe while others should lead in its place, beginning at once. */
+  /** Called as soon as this node should transfer its leaderships, and again with every probe while that holds. */
   readonly onHandOver: () => void
   readonly say: (status: Uint8Array) => void
 }
@@ -44,18 +44,18 @@ export class DiskHealth {
   readonly #options: DiskHealthOptions
   readonly #unfitPeers = new Set<NodeId>()
   readonly #fullPeers = new Set<NodeId>()
-  /** Those that said that what they create is whole. */
+  /** Peers that have reported that their new replicas are not suspect. */
   readonly #trustedPeers = new Set<NodeId>()
   #probing: Timer | undefined
   #probedMs = 0
-  /** When the flush that is out began. */
+  /** When the pending flush began. */
   #flushedMs = 0
   #syncMs = 0
-  /** How long the flush that is out has taken; undefined: none is. */
+  /** How long the pending flush has taken so far, or undefined if none is pending. */
   #waitedMs: number | undefined
   #stalled = false
   #stalledMs = STALLED_MS
-  /** For so long it has answered since it was last called stalled. */
+  /** Time since the disk last recovered from a stall. */
   #steadyMs = STEADY_MS
   #leaving = false
   #toldFit = true
@@ -71,23 +71,23 @@ export class DiskHealth {
     return !this.#stalled && !this.#leaving
   }
 
-  /** Whether this node is a good place for a leadership. */
+  /** Whether this node should receive leadership transfers. */
   get mayTakeOver(): boolean {
     return (this.#flags & (UNFIT | FULL)) === 0
   }
 
-  /** How long a flush takes at present: smoothed, or as long as one has taken that is still out. At most a second. */
+  /** The current flush latency: the moving average, or the age of the pending flush if that is greater. At most one second. */
   get syncMs(): number {
     const out = this.#waitedMs === undefined ? 0 : this.#waitedMs
     return Math.min(Math.max(this.#syncMs, out), SYNC_MS_MAX)
   }
 
-  /** The same of a peer, by what it said last. */
+  /** `mayTakeOver` for a peer, according to its latest status. */
   mayPeerTakeOver(peer: NodeId): boolean {
     return !this.#unfitPeers.has(peer)
   }
 
-  /** False until it has said so, since a replica that a suspect creates may never be of use. */
+  /** False until the peer has reported that it is not suspect, since a suspect's replica may never become usable. */
   isPeerTrusted(peer: NodeId): boolean {
     return this.#trustedPeers.has(peer)
   }
@@ -106,13 +106,13 @@ export class DiskHealth {
     this.#probe()
   }
 
-  /** It is about to stop: from now on it takes no leadership. */
+  /** Marks the node as about to stop, so that it takes no more leaderships. */
   leave(): void {
     this.#leaving = true
     this.#check()
   }
 
-  /** It does not stop yet after all. */
+  /** Reverts `leave`, because the node does not stop yet after all. */
   stay(): void {
     this.#leaving = false
     this.#check()
@@ -143,13 +143,13 @@ export class DiskHealth {
     const { timers, clock, flush } = this.#options
     this.#probing = timers.after(PROBE_MS, () => this.#probe())
     const nowMs = clock.monotonicMs()
-    // A process that stood still has not asked for long: its disk may have answered meanwhile.
+    // Cap the elapsed time, so that a pause of the process is not blamed on the disk.
     const sinceMs = Math.min(nowMs - this.#probedMs, 2 * PROBE_MS)
     this.#probedMs = nowMs
     if (this.#waitedMs === undefined) {
       this.#waitedMs = 0
       this.#flushedMs = nowMs
-      // What fails to become durable ends the process where it is written.
+      // No error handling is needed, because a failed sync ends the process in the code that writes.
       void flush().then(() => {
         this.#waitedMs = undefined
         this.#measured(clock.monotonicMs() - this.#flushedMs)
@@ -165,7 +165,7 @@ export class DiskHealth {
     this.#check()
   }
 
-  /** A flush of nothing takes no time, and says little: what was measured before is forgotten slowly. */
+  /** Updates the moving average. A flush with nothing to write is instant and uninformative, so it gets little weight. */
   #measured(ms: number): void {
     const smoothed = this.#syncMs + (ms - this.#syncMs) * (ms < NOTHING_MS ? 1 / 32 : 1 / 4)
     this.#syncMs = Math.min(smoothed, SYNC_MS_MAX)
@@ -178,7 +178,7 @@ export class DiskHealth {
     this.#stalledMs = Math.min(2 * this.#stalledMs, STALLED_MS_MAX)
   }
 
-  /** Where all disks are slow, leaderships would go round in circles: who was stalled a moment ago takes none. */
+  /** A recently stalled node still reports UNFIT. Otherwise leaderships would circulate endlessly when all disks are slow. */
   get #flags(): number {
     const isSteady = this.fit && this.#steadyMs >= STEADY_MS
     const { isFull, isSuspect } = this.#options

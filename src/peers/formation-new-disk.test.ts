@@ -1,4 +1,4 @@
-// A node that lost its disk comes with an empty one: what the others note and say, and when it has the place (law R6).
+// Tests disk replacement: what peers record and report when a node returns with an empty disk, and when that disk takes over (law R6).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -74,7 +74,7 @@ class Node {
     })
   }
 
-  /** What it says in answer, once everything that was begun is through. */
+  /** Delivers a status and returns the node's replies, once all pending work has finished. */
   async hear(from: number, status: Partial<FormationStatus>, directoryId = `d${from}`): Promise<unknown[]> {
     this.said.length = 0
     const identity = { nodeId: asNodeId(from), directoryId, bootId: 'b' }
@@ -88,12 +88,12 @@ class Node {
   }
 }
 
-/** Undefined: it has not settled. */
+/** Returns the promise's outcome, or undefined if it has not settled. */
 function byNow(outcome: Promise<unknown>): Promise<unknown> {
   return Promise.race([outcome, new Promise((resolve) => setImmediate(resolve))])
 }
 
-test('a new disk is noted, durably, before its node hears so; it is news once', async () => {
+test('a replacement disk is recorded durably before it is acknowledged, and is logged once', async () => {
   const node = new Node({ formed: FORMED })
   const asks = { formed: null, asks: 'd2+1.new' }
   assert.deepEqual(await node.hear(2, asks, 'new'), [[2], [2, 'd2+1.new']])
@@ -105,7 +105,7 @@ test('a new disk is noted, durably, before its node hears so; it is news once', 
   assert.equal(node.log.messages.length, 3)
 })
 
-test('nobody takes the place of another node, or speaks for a directory that is not its own', async () => {
+test('a node cannot replace another node, or speak for a directory that is not its own', async () => {
   const node = new Node({ formed: FORMED })
   for (const asks of ['d3+1.new', 'd1+1.new', 'd2+1.other', 'd2']) {
     assert.deepEqual(await node.hear(2, { formed: null, asks }, 'new'), [[2]], asks)
@@ -113,7 +113,7 @@ test('nobody takes the place of another node, or speaks for a directory that is 
   assert.equal(node.replaced.size, 0)
 })
 
-test('who is turned away learns what this node is, and whether it is whole', () => {
+test("a rejected peer is sent this node's status, including whether it is intact", () => {
   const node = new Node({ formed: FORMED })
   node.formation.turnAway(asNodeId(3))
   node.whole = false
@@ -127,7 +127,7 @@ test('who is turned away learns what this node is, and whether it is whole', () 
   )
 })
 
-test('a directory that was given up learns who has its place; the one that has it does not', async () => {
+test('a replaced directory is notified of its successor, and the successor is not', async () => {
   const old = new Node({ formed: FORMED })
   await old.hear(2, { replaced: ['d3+1.x'] })
   assert.deepEqual(old.successors, [])
@@ -138,7 +138,7 @@ test('a directory that was given up learns who has its place; the one that has i
   assert.deepEqual(present.successors, [])
 })
 
-test('a new disk asks all others, and has the place once they know of it', async () => {
+test('a replacement disk asks all peers, and takes over once they have recorded it', async () => {
   const node = new Node({ directory: 'new' })
   const outcome = node.formation.run().catch((error: unknown) => error)
   await node.hear(2, {})
@@ -163,7 +163,7 @@ test('a new disk asks all others, and has the place once they know of it', async
   )
   await node.hear(2, { replaced: ['d1+1.new'] })
   assert.deepEqual(node.places, [])
-  // Once, whatever is heard meanwhile.
+  // It takes over only once, whatever arrives meanwhile.
   const last = { replaced: ['d1+1.new'] }
   await Promise.all([node.hear(3, last), node.hear(3, last)])
   assert.deepEqual(node.places, [['d1+1.new', ['d1+1.new', 'd1+1.new']]])
@@ -171,7 +171,7 @@ test('a new disk asks all others, and has the place once they know of it', async
   assert.ok((await byNow(outcome)) instanceof PlaceTaken)
 })
 
-test('where nobody can vouch for the lost disk, an operator hears so, and the new one asks once the loss is accepted', async () => {
+test('without an intact majority the operator is told, and the new disk asks only once the loss is accepted', async () => {
   const node = new Node({ directory: 'new' })
   const outcome = node.formation.run().catch((error: unknown) => error)
   await node.hear(2, { whole: false })
@@ -185,7 +185,7 @@ test('where nobody can vouch for the lost disk, an operator hears so, and the ne
   assert.ok((await byNow(outcome)) instanceof PlaceTaken)
 })
 
-test('R6: also where loss is accepted every other node must know: at a silent one the old disk would still count', async () => {
+test('R6: even with accepted loss every peer must acknowledge, or a silent one would still accept the old disk', async () => {
   const node = new Node({ directory: 'new' })
   const outcome = assert.rejects(node.formation.run(), /stopped/)
   node.formation.acceptLoss()
@@ -196,7 +196,7 @@ test('R6: also where loss is accepted every other node must know: at a silent on
   await outcome
 })
 
-test('one that is refused waits for nothing', async () => {
+test('a rejected replacement disk does not wait', async () => {
   const node = new Node({ directory: 'new' })
   const outcome = assert.rejects(node.formation.run(), /--lost-directory d1\+1\.other/)
   const replaced = ['d1+1.other']
@@ -205,7 +205,7 @@ test('one that is refused waits for nothing', async () => {
   assert.equal(node.formation.waitsFor, undefined)
 })
 
-test('one that can not write down its place ends, and says why', async () => {
+test('a replacement disk that cannot persist its identity fails with the reason', async () => {
   const node = new Node({ directory: 'new' })
   node.placeFails = true
   const outcome = node.formation.run().catch(String)

@@ -1,4 +1,4 @@
-// What is no status is refused for what is wrong with it.
+// Tests that an invalid formation status is rejected with the reason.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -14,7 +14,7 @@ const STATUS: FormationStatus = {
   asks: 'd2+1.y',
 }
 
-test('a status comes back as it was', () => {
+test('a status round-trips', () => {
   for (const status of [STATUS, { ...STATUS, formed: null, replaced: [], asks: null }]) {
     assert.deepEqual(decodeStatus(encodeStatus(status)), status)
   }

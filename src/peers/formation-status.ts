@@ -1,26 +1,26 @@
-// What the nodes of a cluster tell each other of themselves while it forms, and when one of them comes with a new disk.
+// The status that nodes exchange while a cluster forms, and when a node returns with a replacement disk.
 
 import { type MemberList, parseMemberList } from './membership/member-list.ts'
 
 export const STATUS_VERSION = 1
 const STATUS_BYTES_MAX = 1024 * 1024
 
-/** One node's word about itself. */
+/** A node's report about itself. */
 export interface FormationStatus {
   readonly version: number
-  /** Its list of peers, in one canonical text. */
+  /** The sender's peer list, as a canonical string. */
   readonly peers: string
-  /** Its directory held something that was lost, or it can't rule that out yet: no cluster is formed with it. */
+  /** The sender has lost its data, or cannot rule that out yet, so no new cluster may be formed with it. */
   readonly lost: boolean
-  /** Null: its directory is empty. */
+  /** The sender's cluster, or null if its directory is empty. */
   readonly formed: { readonly clusterId: string; readonly voters: readonly (readonly [number, string])[] } | null
-  /** Its directory is formed, and all of its replicas that can be are whole (law R5). */
+  /** The sender belongs to a cluster, and all of its replicas that can recover are intact (law R5). */
   readonly whole: boolean
-  /** The directories that it knows to have taken the place of lost ones, durably. */
+  /** The replacement directories that the sender has durably recorded. */
   readonly replaced: readonly string[]
-  /** Its directory is new and wants to take the place of a lost one under this id; others know of it before it does. */
+  /** The id under which the sender's new directory asks to replace a lost one. Peers record it before the sender adopts it. */
   readonly asks: string | null
-  /** From `Level.MEMBERSHIP` on: the present members, where `formed` has the founders. */
+  /** From `Level.MEMBERSHIP` on: the current members, whereas `formed` lists the founders. */
   readonly members?: MemberList
 }
 

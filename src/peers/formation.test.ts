@@ -1,4 +1,4 @@
-// How a cluster comes to be, and how it must not (law R6).
+// Tests when a cluster is formed, and when it must not be (law R6).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -18,14 +18,14 @@ interface Statement {
   readonly body: Uint8Array
 }
 
-/** One process of one node. What it says waits in `said` until the test delivers it. */
+/** One process of one node. Its messages wait in `said` until the test delivers them. */
 class Founder {
   readonly identity: NodeIdentity
   readonly formation: Formation
   readonly said: Statement[] = []
   readonly log = new FakeLogger('warn')
   readonly adopted: FormedCluster[] = []
-  /** Durable writes that have not ended; `adopt` waits while `slow`. */
+  /** Pending durable writes. `adopt` blocks while `slow` is set. */
   readonly writing: { end: () => void; fail: (error: Error) => void }[] = []
   slow = false
   outcome: FormedCluster | FormationError | undefined
@@ -93,10 +93,10 @@ class Founder {
   }
 }
 
-/** Whatever was settled has its consequences. */
+/** Lets the callbacks of settled promises run. */
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
-/** Delivers what was said, until nobody says anything; then the next round. */
+/** Delivers messages until none are left, then starts the next round. */
 async function talk(founders: readonly Founder[], rounds = 2): Promise<void> {
   for (let round = 0; round < rounds; round++) {
     for (let said = true; said;) {
@@ -124,7 +124,7 @@ const three = (): [Founder, Founder, Founder] => {
   return [1, 2, 3].map((id) => new Founder(id, list).start()) as [Founder, Founder, Founder]
 }
 
-test('all empty, with the same list in whatever order: the lowest id forms the cluster', async () => {
+test('the lowest id forms the cluster if all nodes are empty and have the same peer list, in any order', async () => {
   const lists = [addresses(1, 2, 3), addresses(3, 2, 1), addresses(2, 1, 3)]
   const founders = lists.map((list, i) => new Founder(i + 1, list).start())
   await talk(founders, 1)
@@ -135,13 +135,13 @@ test('all empty, with the same list in whatever order: the lowest id forms the c
   }
 })
 
-test('a node by itself forms its cluster at once', async () => {
+test('a standalone node forms its cluster at once', async () => {
   const alone = new Founder(4, addresses(4)).start()
   await settled()
   assert.deepEqual(alone.outcome, { clusterId: 'cluster-of-4', voters: voters(4) })
 })
 
-test('as long as one is missing nothing is formed; who is waited for is said, but not at once', async () => {
+test('no cluster forms while a node is missing, and the missing node is logged after a delay', async () => {
   const [first, second, third] = three()
   await talk([first, second], 199)
   assert.deepEqual(first.adopted, [])
@@ -156,7 +156,7 @@ test('as long as one is missing nothing is formed; who is waited for is said, bu
   assert.deepEqual(third.outcome, formed(1))
 })
 
-test('a node that is not the lowest forms nothing, though all are empty', async () => {
+test('only the lowest id forms the cluster, even if all nodes are empty', async () => {
   const [first, second, third] = three()
   await settled()
   for (const statement of [...first.said, ...third.said]) deliver([second], statement)
@@ -165,7 +165,7 @@ test('a node that is not the lowest forms nothing, though all are empty', async 
   assert.deepEqual(second.adopted, [])
 })
 
-test('a process that is gone does not count', async () => {
+test('the status of a process that went down is ignored', async () => {
   const [first, second, third] = three()
   await settled()
   for (const statement of second.said) deliver([first], statement)
@@ -176,7 +176,7 @@ test('a process that is gone does not count', async () => {
   assert.deepEqual(first.formation.missing, [second.identity.nodeId])
 })
 
-test('the directory that counts is that of the process that is there now', async () => {
+test("the cluster records the directory of a node's current process", async () => {
   const [first, second, third] = three()
   await settled()
   for (const statement of second.said) deliver([first], statement)
@@ -190,7 +190,7 @@ test('the directory that counts is that of the process that is there now', async
   assert.deepEqual(again.outcome, first.outcome)
 })
 
-test('lists that differ form nothing, and both are named', async () => {
+test('differing peer lists form no cluster, and the error shows both', async () => {
   for (const list of [addresses(1, 2, 3, 4), [address(1), address(2, 'elsewhere'), address(3)]]) {
     const [first, , third] = three()
     const other = new Founder(2, list).start()
@@ -201,7 +201,7 @@ test('lists that differ form nothing, and both are named', async () => {
   }
 })
 
-test('what is not durable yet is told to nobody', async () => {
+test('a cluster is not announced before it is durable', async () => {
   const [first, second, third] = three()
   first.slow = true
   await talk([first, second, third], 201)
@@ -218,11 +218,11 @@ test('what is not durable yet is told to nobody', async () => {
   assert.deepEqual(second.outcome, formed(1))
 })
 
-test('the lowest crashes after it made the cluster its own: it tells the others when it is back', async () => {
+test('if the lowest node crashes after persisting the cluster, it announces the cluster after its restart', async () => {
   const [first, second, third] = three()
   first.slow = true
   await talk([first, second, third])
-  // Durable, and nobody heard of it.
+  // The cluster is durable, but no peer has heard of it.
   for (const { formation } of [second, third]) formation.peerDown(first.identity.nodeId)
   await talk([second, third])
   assert.deepEqual([...second.adopted, ...third.adopted], [])
@@ -232,7 +232,7 @@ test('the lowest crashes after it made the cluster its own: it tells the others 
   for (const founder of [back, second, third]) assert.deepEqual(founder.outcome, formed(1))
 })
 
-test('the lowest crashes before that: it begins anew, with another cluster', async () => {
+test('if the lowest node crashes before persisting the cluster, it starts over with a new cluster id', async () => {
   const [first, second, third] = three()
   first.slow = true
   await talk([first, second, third])
@@ -242,7 +242,7 @@ test('the lowest crashes before that: it begins anew, with another cluster', asy
   for (const founder of [back, second, third]) assert.deepEqual(founder.outcome, formed(1))
 })
 
-test('a write that fails forms nothing', async () => {
+test('no cluster forms if the write fails', async () => {
   const [first, second, third] = three()
   first.slow = true
   await talk([first, second, third])
@@ -253,7 +253,7 @@ test('a write that fails forms nothing', async () => {
   assert.deepEqual([...second.adopted, ...third.adopted], [])
 })
 
-test('a node that was emptied is refused: it must not vote with amnesia', async () => {
+test('a wiped node is rejected, because it must not vote after losing its state', async () => {
   const list = addresses(1, 2, 3)
   const old = new Founder(2, list, { formed: formed(1) }).start()
   for (const id of [1, 3]) {
@@ -264,7 +264,7 @@ test('a node that was emptied is refused: it must not vote with amnesia', async 
   }
 })
 
-test('the lowest, emptied, forms no second cluster once it hears of the first', async () => {
+test('a wiped lowest node forms no second cluster once it hears of the first', async () => {
   const list = addresses(1, 2, 3)
   const others = [2, 3].map((id) => new Founder(id, list, { formed: formed(1) }).start())
   const emptied = new Founder(1, list, { directory: 'emptied' }).start()
@@ -273,7 +273,7 @@ test('the lowest, emptied, forms no second cluster once it hears of the first', 
   assert.match(emptied.refusal, /another data directory/)
 })
 
-test('an empty node that the cluster names joins it', async () => {
+test('an empty node joins a cluster that lists it', async () => {
   const list = addresses(1, 2, 3)
   const old = new Founder(1, list, { formed: formed(1) }).start()
   const late = new Founder(3, list).start()
@@ -282,14 +282,14 @@ test('an empty node that the cluster names joins it', async () => {
   assert.deepEqual(late.adopted, [formed(1)])
 })
 
-test('an empty node that the cluster does not name is refused', async () => {
+test('an empty node is rejected by a cluster that does not list it', async () => {
   const old = new Founder(1, addresses(1, 2, 3), { formed: formed(1) }).start()
   const nonMember = new Founder(4, addresses(1, 2, 3, 4)).start()
   await talk([old, nonMember])
   assert.match(nonMember.refusal, /has the nodes 1, 2, 3; node 4 is not one of them/)
 })
 
-test('a node of a formed cluster keeps to its list of nodes; their addresses may change', async () => {
+test('a node of a formed cluster must keep the same peer ids, but their addresses may change', async () => {
   const wrong = new Founder(1, addresses(1, 2), { formed: formed(1) }).start()
   await settled()
   assert.match(wrong.refusal, /has the nodes 1, 2, 3, the list of peers names 1, 2;/)
@@ -302,7 +302,7 @@ test('a node of a formed cluster keeps to its list of nodes; their addresses may
   assert.match(late.refusal, /has the nodes 1, 2, 3, the list of peers names 1, 2;/)
 })
 
-test('two formed nodes have nothing to tell each other', async () => {
+test('two formed nodes exchange no messages', async () => {
   const list = addresses(1, 2, 3)
   const [first, second] = [1, 2].map((id) => new Founder(id, list, { formed: formed(1) }).start())
   deliver([second!], {
@@ -315,7 +315,7 @@ test('two formed nodes have nothing to tell each other', async () => {
   assert.equal(second!.said.length, 1)
 })
 
-test('who is stopped meanwhile is told so, and says nothing more', async () => {
+test('stopping a node during formation rejects its run and ends its messages', async () => {
   const [first, second, third] = three()
   await settled()
   first.formation.close()
@@ -358,7 +358,7 @@ const WRONG: Readonly<Record<string, Uint8Array>> = {
 }
 
 for (const [what, body] of Object.entries(WRONG)) {
-  test(`what is no status is refused: ${what}`, () => {
+  test(`an invalid status is rejected: ${what}`, () => {
     const [first, second] = three()
     assert.throws(() => first.formation.receive(second.identity, body))
     assert.deepEqual(first.adopted, [])
@@ -367,7 +367,7 @@ for (const [what, body] of Object.entries(WRONG)) {
 }
 
 for (const id of [1, 2]) {
-  test(`R5: with node ${id}, which lost what its directory held, no cluster is formed; one that is there takes it back`, async () => {
+  test(`R5: no new cluster forms with node ${id}, which lost its data, but an existing cluster takes it back`, async () => {
     const list = addresses(1, 2, 3)
     const nodes = [1, 2, 3].map((each) => new Founder(each, list, { lost: each === id }).start())
     await talk(nodes, 202)
@@ -385,7 +385,7 @@ for (const id of [1, 2]) {
   })
 }
 
-test('where nothing was lost nothing is said of it', async () => {
+test('no data loss is reported if nothing was lost', async () => {
   const list = addresses(1, 2)
   const nodes = [new Founder(1, list).start(), new Founder(2, list, { lost: false }).start()]
   await talk(nodes)
@@ -395,7 +395,7 @@ test('where nothing was lost nothing is said of it', async () => {
   }
 })
 
-test('a status that may be lost is none', () => {
+test('a status without a valid lost flag is rejected', () => {
   const node = new Founder(1, addresses(1, 2))
   const status = { version: 1, peers: '', formed: null, lost: 'perhaps' }
   const from = { nodeId: asNodeId(2), directoryId: 'd2', bootId: 'b2' }

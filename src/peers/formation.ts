@@ -1,9 +1,10 @@
-// How a cluster is founded from a static list of peers (law R6), and never twice. A node whose directory is empty tells every listed peer
-// so. Only when all of them, this node included, are empty and have the same list, the lowest id draws the cluster id and fixes the
-// initial metadata voters with their directory ids, durably; the others adopt that. A node that finds a formed cluster adopts it only if
-// the cluster names its directory, as a founder or as a member that joined: one that was emptied must not vote with amnesia. If the old
-// directory is permanently lost, the new one can take its place (`new-disk.ts`). Nodes that joined later are not listed, so every founder
-// first listens for their calls (`founding-delay.ts`).
+// Founds a cluster from a static list of peers, exactly once (law R6). A node with an empty directory reports that to every listed
+// peer. Only if all listed nodes are empty and have the same list does the lowest id generate the cluster id and persist the initial
+// metadata voters with their directory ids. The others then adopt that cluster.
+//
+// A node adopts an existing cluster only if the cluster lists its directory, as a founder or as a later member, because a wiped node
+// must not vote after losing its state. If the old directory is permanently lost, the new one can replace it (`new-disk.ts`). Nodes
+// that joined later are not in the static list, so every founder first listens for their connections (`founding-delay.ts`).
 
 import { asNodeId, type NodeId } from '../base/brand.ts'
 import { generationOf, isSuccessor, voterOf } from '../base/directory-id.ts'
@@ -18,12 +19,12 @@ import { newDiskStep } from './new-disk.ts'
 import type { HandshakeFailure } from './transport/handshake.ts'
 import type { NodeIdentity, PeerAddress } from './transport/transport.ts'
 
-/** The cluster can't be formed or joined by this node as it is; the message says why and what to do. */
+/** This node cannot form or join the cluster in its current state. The message says why and what to do. */
 export class FormationError extends Error {
   override readonly name = 'FormationError'
 }
 
-/** The directory has taken the place of a lost one: the node is to start again, as what it is now. */
+/** The directory has replaced a lost one, so the node must restart with its new identity. */
 export class PlaceTaken extends Error {
   override readonly name = 'PlaceTaken'
 }
@@ -40,24 +41,24 @@ export interface FormationOptions {
   readonly self: { readonly nodeId: NodeId } & Pick<Store, 'directoryId' | 'presentId'>
   /** The nodes that found the cluster, this node included. */
   readonly peers: readonly PeerAddress[]
-  /** Once it has a list of members, that list replaces `peers`, and this node founds no cluster. */
+  /** Once the table has a member list, that list replaces `peers`, and this node never founds a cluster. */
   readonly membership?: Pick<MemberTable, 'list' | 'clusterId' | 'merge'>
-  /** No cluster is founded with this node before it is over. */
+  /** No cluster is founded with this node until the delay is over. */
   readonly delay?: FoundingDelay
-  /** What this node's directory holds. */
+  /** The cluster recorded in this node's directory, if any. */
   readonly formed: FormedCluster | undefined
-  /** The directory holds nothing because it lost what it held (law R5): it can only be told which cluster it belongs to. */
+  /** The directory is empty because it lost its data (law R5), so the node may only rejoin an existing cluster. */
   readonly lost?: boolean
-  /** The directory whose place this one is to take, as an operator named it: that one is lost for good. */
+  /** The permanently lost directory that this one is to replace, as named by an operator. */
   readonly lostDirectory?: string | undefined
   readonly store: Pick<Store, 'replacedDirectories' | 'takePlace'>
-  /** All replicas of this node that can be are whole (law R5). */
+  /** Whether all of this node's replicas that can recover are intact (law R5). */
   readonly isWhole: () => boolean
-  /** Another directory has taken the place of this one. */
+  /** Called when this directory turns out to have been replaced by another. */
   readonly onReplaced: (by: string) => void
   readonly newClusterId: () => string
   readonly send: (to: NodeId, body: Uint8Array) => boolean
-  /** Makes the cluster this node's own, durably. */
+  /** Durably records that this node belongs to the cluster. */
   readonly adopt: (cluster: FormedCluster) => Promise<void>
 }
 
@@ -67,7 +68,7 @@ const COMPLAIN_EVERY_MS = 10_000
 export class Formation {
   readonly #options: FormationOptions
   readonly #list: string
-  /** What the peers' present processes said. */
+  /** The latest status from each peer's current process. */
   readonly #said = new Map<NodeId, { readonly identity: NodeIdentity; readonly status: FormationStatus }>()
   #formed: FormedCluster | undefined
   #adopting = false
@@ -75,10 +76,10 @@ export class Formation {
   #done: ((cluster: FormedCluster) => void) | undefined
   #failed: ((error: Error) => void) | undefined
   #rounds = 0
-  /** Under which it wants to take the place of a lost directory. */
+  /** The id under which this directory asks to replace a lost one. */
   #asks: string | undefined
   #waitsFor: string | undefined
-  /** That is what it waits for. */
+  /** True if `#waitsFor` is about the lack of an intact majority. */
   #lacksMajority = false
   #lossAccepted = false
 
@@ -102,10 +103,10 @@ export class Formation {
     })
   }
 
-  /** Whatever a peer says, it is answered while this node knows more than it. Throws on what is no status. */
+  /** Handles a peer's status, and replies if this node is formed and the peer is not. Throws if the status is invalid. */
   receive(from: NodeIdentity, body: Uint8Array): void {
     const status = decodeStatus(body)
-    // First: a replacement disk must wait for every member that the sender knows.
+    // Merge the members first, because a replacement disk must wait for every member that the sender knows.
     if (status.members !== undefined) this.#options.membership?.merge(status.members)
     if (status.asks !== null) void this.#accept(from, status.asks)
     this.#lookForSuccessor(status)
@@ -117,12 +118,12 @@ export class Formation {
     this.#consider()
   }
 
-  /** The Raft port has refused a caller. */
+  /** Called when the Raft listener has rejected a handshake. */
   onRefused(failure: HandshakeFailure, remote: string): void {
     this.#options.delay?.onRefused(failure, remote)
   }
 
-  /** It still listens for an existing cluster, or has heard of one that its directory does not belong to. */
+  /** True while this node still listens for an existing cluster, or has heard of one that its directory does not belong to. */
   get #holdsFounding(): boolean {
     const { delay, membership } = this.#options
     if (this.clusterId !== undefined) return false
@@ -135,7 +136,7 @@ export class Formation {
     for (const node of to) this.#sayTo(node)
   }
 
-  /** For a standalone node that has opened a Raft listener, whose cluster id only the metadata knows. Instead of `run`. */
+  /** Used instead of `run` by a standalone node that has opened a Raft listener, whose cluster id is only in the metadata. */
   setFormed(cluster: FormedCluster): void {
     this.#formed = cluster
   }
@@ -145,18 +146,18 @@ export class Formation {
     return (membership?.list?.members ?? peers).map(({ nodeId }) => nodeId).filter((nodeId) => nodeId !== self.nodeId)
   }
 
-  /** The directory id by which the cluster knows the node; undefined: it is no member. */
+  /** The directory id that the cluster has on record for the node, or undefined if it is not a member. */
   #directoryOf(node: NodeId, founders: readonly Voter[]): string | undefined {
     const list = this.#options.membership?.list
     return (list?.members ?? founders).find(({ nodeId }) => nodeId === node)?.directoryId
   }
 
-  /** For a peer that must not take part: it learns why. */
+  /** Sends this node's status to a rejected peer, so that the peer learns why it must not take part. */
   turnAway(node: NodeId): void {
     this.#sayTo(node)
   }
 
-  /** A new disk of the peer: it is told that this node knows of it once that is durable. */
+  /** Records a peer's replacement disk, and acknowledges it once that is durable. */
   async #accept({ nodeId, directoryId }: NodeIdentity, as: string): Promise<void> {
     const { store, log } = this.#options
     const voter = this.#directoryOf(nodeId, this.#formed?.voters ?? [])
@@ -174,14 +175,14 @@ export class Formation {
     this.#sayTo(nodeId)
   }
 
-  /** This directory was given up, and is here again. */
+  /** Detects that this node is running on a directory that has since been replaced. */
   #lookForSuccessor({ replaced }: FormationStatus): void {
     const { directoryId, presentId } = this.#options.self
     const later = replaced.find((id) => voterOf(id) === directoryId && generationOf(id) > generationOf(presentId))
     if (later !== undefined) this.#options.onReplaced(later)
   }
 
-  /** What a process said that is gone does not count. */
+  /** Discards the status of a process that went down. */
   peerDown(node: NodeId): void {
     this.#said.delete(node)
   }
@@ -223,34 +224,34 @@ export class Formation {
     return { clusterId, voters: voters.map(({ nodeId, directoryId }) => [nodeId, directoryId]) }
   }
 
-  /** Undefined: this node belongs to none yet. */
+  /** Undefined until this node belongs to a cluster. */
   get clusterId(): string | undefined {
     return this.#formed?.clusterId ?? this.#options.membership?.clusterId
   }
 
-  /** The peers that have not said anything yet. */
+  /** The peers that have not sent a status yet. */
   get missing(): NodeId[] {
     return this.#others.filter((nodeId) => !this.#said.has(nodeId))
   }
 
-  /** Why a new disk has not taken the place of the lost one yet. */
+  /** Why a replacement disk has not taken over yet. */
   get waitsFor(): string | undefined {
     return this.#waitsFor
   }
 
-  /** A new disk waits, since too few nodes are whole to vouch for what the lost one held. */
+  /** True if a replacement disk is waiting because too few nodes are intact to be sure of having the lost disk's data. */
   get lacksMajority(): boolean {
     return this.#lacksMajority
   }
 
-  /** An operator accepts that this is lost: the new disk waits for no majority. Forgotten when the process ends. */
+  /** An operator accepts the data loss, so the replacement disk stops waiting for an intact majority. Not persisted. */
   acceptLoss(): void {
     this.#lossAccepted = true
     this.#consider()
   }
 
   #complain(): void {
-    if (this.#rounds <= 1) return // most of it takes no time
+    if (this.#rounds <= 1) return // formation is usually instant
     const { missing } = this
     if (this.#waitsFor !== undefined) {
       this.#options.log.warn('a replacement disk is waiting to take the place of the lost one', {
@@ -383,7 +384,7 @@ export class Formation {
     this.#formed = cluster
     this.#timer?.cancel()
     this.#options.log.info('the cluster is formed', { event: 'node', cluster: cluster.clusterId })
-    // The others wait for this word.
+    // The other nodes are waiting for this status.
     for (const nodeId of this.#others) this.#sayTo(nodeId)
     const done = this.#done
     this.#settled()

@@ -1,24 +1,25 @@
-// An empty directory can't tell a first start from a lost disk, but the members of an existing cluster keep dialling a missing node's
-// address. So a founder listens for a moment before it founds a cluster, and for as long as such members call (law R6, decision 0058).
+// An empty directory cannot tell a first start from a lost disk, but the members of an existing cluster keep dialling a missing
+// node's address. So a founder listens briefly before it founds a cluster, and keeps waiting while such members connect (law R6,
+// decision 0058).
 
 import type { Clock } from '../env/env.ts'
 import type { HandshakeFailure } from './transport/handshake.ts'
 
 /** Members redial twice a second, and send their list of members within another second. */
 const SOLE_FOUNDER_MS = 2_000
-/** Several founders are rarely all empty by accident, and every new cluster waits this long. */
+/** Shorter, because several founders are rarely all empty by accident, and every new cluster waits this long. */
 const FOUNDERS_MS = 1_000
-/** Longer than the pause between a caller's attempts, even on a busy machine. */
+/** The extra wait after a member's connection attempt. Longer than the pause between its attempts, even on a busy machine. */
 const AFTER_CALL_MS = 4_000
 
 export class FoundingDelay {
   readonly #clock: Clock
   readonly #endMs: number
   #lastCall: { readonly atMs: number; readonly caller: string } | undefined
-  /** Another secret is how an operator separates a new cluster from an old one. */
+  /** Set after a secret mismatch, because a different secret is how an operator separates a new cluster from an old one. */
   #callersHaveOtherSecret = false
 
-  /** Begins now, so the Raft port must be listening. */
+  /** The delay starts now, so the Raft port must already be listening. */
   constructor(clock: Clock, founders: number) {
     this.#clock = clock
     this.#endMs = clock.monotonicMs() + (founders === 1 ? SOLE_FOUNDER_MS : FOUNDERS_MS)
@@ -28,7 +29,7 @@ export class FoundingDelay {
     return this.#clock.monotonicMs() >= this.#endMs && this.waitsFor === undefined
   }
 
-  /** Why the delay is prolonged; undefined: it is not. */
+  /** Why the delay is extended, or undefined if it is not. */
   get waitsFor(): string | undefined {
     const call = this.#lastCall
     if (call === undefined || this.#callersHaveOtherSecret) return undefined

@@ -1,16 +1,16 @@
-// What kinds of frames travel between nodes; the first byte of each says which. Numbers on the wire: never used again.
+// The kinds of frames between nodes. The first byte of a frame is its kind. These numbers are sent on the wire, so never reuse one.
 
 export const FrameKind = {
-  /** Heartbeats, claims, read rounds (`liveness/`). */
+  /** Heartbeats, which carry leadership claims and ReadIndex rounds (`liveness/`). */
   LIVENESS: 1,
   /** A message of one Raft group (`group-codec.ts`). */
   GROUP: 2,
-  /** A replica that was asked for before it was here is here now. */
+  /** The sender now hosts a replica for which it received messages too early. */
   GROUP_HERE: 3,
-  /** A call between nodes and its answer (`rpc.ts`). */
+  /** An RPC request and its response (`rpc.ts`). */
   CALL: 4,
   ANSWER: 5,
-  /** A cluster that is forming (`formation.ts`). */
+  /** A cluster formation status (`formation.ts`). */
   FORMATION: 6,
   /** Which followers lag in the groups that the sender leads (`in-sync.ts`). */
   LAGGING: 7,

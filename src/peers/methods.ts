@@ -1,5 +1,5 @@
-// The numbers of the RPCs between nodes. They are sent, so a number is never changed or reused. Each RPC is defined beside its handler,
-// with `defineRpc`.
+// The numbers of the RPCs between nodes. They are sent on the wire, so never change or reuse one. Each RPC is defined next to its
+// handler, with `defineRpc`.
 
 export const CallMethod = {
   CONTROLLER: 1,
@@ -28,5 +28,5 @@ export const CallMethod = {
   SHARE_PAUSE: 24,
 } as const
 
-/** A build reports this to its peers as `lastCall`: it has all RPCs up to this number. */
+/** A build reports this to its peers as `lastCall`, meaning that it supports all RPCs up to this number. */
 export const LAST_CALL_METHOD = Math.max(...Object.values(CallMethod))

@@ -1,4 +1,4 @@
-// When an empty directory takes the place of a lost one (laws R5, R6).
+// Tests when an empty directory may replace a lost one (laws R5, R6).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -18,7 +18,7 @@ const WHOLE: FormationStatus = {
 const HURT = { ...WHOLE, whole: false }
 const knowing = (...replaced: string[]): FormationStatus => ({ ...WHOLE, replaced })
 
-/** Node 1 comes with the empty directory `new`; it was known as `old`. */
+/** Node 1 starts with the empty directory `new`. The cluster knows it as `old`. */
 function step(lost: string | undefined, ...others: (FormationStatus | undefined)[]) {
   const said = others.map((status, i) => [asNodeId(i + 2), status] as const)
   return newDiskStep({
@@ -31,7 +31,7 @@ function step(lost: string | undefined, ...others: (FormationStatus | undefined)
   })
 }
 
-test('without a word of the operator, or with the name of another directory, it is refused and told the name', () => {
+test("a new disk is rejected, with the lost directory's id, unless the operator has named that directory", () => {
   for (const lost of [undefined, 'other', 'old+1.x']) {
     const { kind, ...rest } = step(lost, WHOLE, WHOLE)
     assert.equal(kind, 'refused')
@@ -43,12 +43,12 @@ test('without a word of the operator, or with the name of another directory, it 
   }
 })
 
-test('its directory may be one of several that are named', () => {
+test('the lost directory may be one of several that the operator names', () => {
   assert.deepEqual(step('other, old', WHOLE, WHOLE), step('old', WHOLE, WHOLE))
   assert.equal(step('other,older', WHOLE, WHOLE).kind, 'refused')
 })
 
-test('all others must have spoken, and a majority of the cluster be whole', () => {
+test('all peers must have reported, and a majority of the cluster must be intact', () => {
   assert.match(JSON.stringify(step('old', WHOLE, undefined)), /wait.*missing: 3/)
   assert.match(JSON.stringify(step('old', WHOLE, HURT)), /wait.*only 1 of 3 is/)
   assert.match(JSON.stringify(step('old', WHOLE)), /wait.*only 1 of 2 is/)
@@ -56,7 +56,7 @@ test('all others must have spoken, and a majority of the cluster be whole', () =
   assert.equal(step('old', WHOLE, WHOLE, WHOLE, HURT).kind, 'ask')
 })
 
-test('it asks, and has the place once all know of it; also where it began before', () => {
+test('a new disk asks its peers and takes over once all have recorded it, also when resuming an earlier attempt', () => {
   const asks = (as: string, missing: string) => {
     const why = `every other node must record the replacement; missing: ${missing}`
     return { kind: 'ask', as, why }

@@ -1,33 +1,34 @@
-// A node whose disk was lost comes with an empty directory (laws R5, R6). It must not vote in the place of the old one as if
-// nothing had been promised; and the old one must not vote beside it, should it turn up again. So an operator says which directory
-// is lost, and then the new one takes its place, as a suspect, once every other node knows durably that the old one counts no more.
-// The rest is as after a damaged journal: its replicas are empty suspects until the others have vouched for what they forgot.
+// Decides the next step for a node that lost its disk and starts with an empty directory (laws R5, R6). It must not vote as if the
+// old directory had promised nothing, and the old directory must not vote alongside it if it reappears. So an operator names the lost
+// directory, and the new one replaces it, as a suspect, once every other node has durably recorded that the old one is invalid.
+// Recovery then proceeds as after journal damage: its replicas are empty suspects until the other nodes have confirmed what they
+// lost.
 
 import type { NodeId } from '../base/brand.ts'
 import { generationOf, isSuccessor, successorOf, voterOf } from '../base/directory-id.ts'
 import type { FormationStatus } from './formation-status.ts'
 
 export type NewDiskStep =
-  /** It can't be; the message says why and what to do. */
+  /** The replacement is not allowed. The message says why and what to do. */
   | { readonly kind: 'refused'; readonly why: string }
-  /** For this to pass. `lacksMajority`: or for an operator to accept that what nobody can vouch for is lost (decision 0023). */
+  /** Wait until `why` no longer holds or, with `lacksMajority`, until an operator accepts possible data loss (decision 0023). */
   | { readonly kind: 'wait'; readonly why: string; readonly lacksMajority?: true }
-  /** The others are to know that it takes the place under this id; `why` names those that don't. */
+  /** Ask the peers to record the replacement under the id `as`. `why` names those that have not yet. */
   | { readonly kind: 'ask'; readonly as: string; readonly why: string }
-  /** All of them do. `known`: other replacements that they know of. */
+  /** All peers have recorded it. `known` lists the replacements that they know of. */
   | { readonly kind: 'accepted'; readonly as: string; readonly known: readonly string[] }
 
 export interface NewDiskView {
   readonly nodeId: NodeId
-  /** With which the empty directory was made. */
+  /** The id with which the empty directory was created. */
   readonly own: string
-  /** What groups know the node's directory by. */
+  /** The directory id by which the Raft groups know this node. */
   readonly voter: string
-  /** As the operator gave it, several with commas; undefined: not at all. */
+  /** The comma-separated value of `--lost-directory`, if it was given. */
   readonly lost: string | undefined
-  /** An operator accepts that what nobody can vouch for is lost. */
+  /** True if an operator has accepted the loss of data that no intact majority can confirm. */
   readonly lossAccepted: boolean
-  /** What the other nodes say; undefined: nothing yet. */
+  /** The latest status of each other node, or undefined if none has arrived. */
   readonly others: ReadonlyMap<NodeId, FormationStatus | undefined>
 }
 

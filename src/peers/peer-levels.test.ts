@@ -1,4 +1,4 @@
-// What a node learns of the builds that others run: also from those that never heard of the question.
+// Tests how a node learns which builds its peers run, including builds without the BUILD RPC.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -10,7 +10,7 @@ import { PeerLevels } from './peer-levels.ts'
 
 const PEER = asNodeId(2)
 
-/** One node that asks, and what the other one answers to its questions, in turn. */
+/** A requesting node, and the scripted responses of its peer, in order. */
 class Requester {
   readonly timers = new FakeClock()
   readonly answers: (() => Promise<Uint8Array>)[] = []
@@ -33,12 +33,12 @@ class Requester {
   })
 }
 
-/** One tagged field, of two bytes: builds that do not know it pass over it. */
+/** One tagged field of two bytes, which older builds skip. */
 const LAST_CALL = `010002${'0018'}`
 
 const fails = (message: string) => () => Promise.reject(new CallError(message))
 
-test('a build says its levels and its version', async () => {
+test('a build reports its feature levels and its version', async () => {
   const one = new Requester()
   const answer = await one.handler?.(PEER, new Uint8Array())
   assert.ok(answer !== undefined)
@@ -50,7 +50,7 @@ test('a build says its levels and its version', async () => {
   one.levels.peerUp(PEER)
   assert.equal(one.levels.of(PEER), undefined)
   await flushPromises()
-  // The clock stands at 1,000.
+  // The clock reads 1,000.
   const knownSinceMs = 500
   assert.deepEqual(one.levels.of(PEER), {
     levels: { min: 1, max: 2 },
@@ -60,7 +60,7 @@ test('a build says its levels and its version', async () => {
   })
 })
 
-test('a later build may say more', async () => {
+test('a later build may send additional fields', async () => {
   const one = new Requester()
   const later = Buffer.from(`0003${'0002'}${'0007'}02${hex('9')}${'0000000000000064'}00ffff`, 'hex')
   one.answers.push(() => Promise.resolve(later))
@@ -69,7 +69,7 @@ test('a later build may say more', async () => {
   assert.deepEqual(one.levels.of(PEER), { levels: { min: 2, max: 7 }, version: '9', knownSinceMs: 900, lastCall: 0 })
 })
 
-test('a build that does not say for how long it has known its levels has known them since it was asked', async () => {
+test('a build that does not report how long it has supported its levels counts from the time of the request', async () => {
   const one = new Requester()
   const short = Buffer.from(`0000${'0001'}${'0002'}02${hex('9')}00`, 'hex')
   one.answers.push(() => Promise.resolve(short))
@@ -78,7 +78,7 @@ test('a build that does not say for how long it has known its levels has known t
   assert.equal(one.levels.of(PEER)?.knownSinceMs, one.timers.monotonicMs())
 })
 
-test('who never heard of the question knows the first level; any other failure says nothing', async () => {
+test('a build without the RPC is at the first level, and any other failure leaves the build unknown', async () => {
   const one = new Requester()
   one.answers.push(fails('node 2 did not answer within 1000 ms'), fails('too many calls in work'))
   one.answers.push(fails('this node is closing'), fails('no method 12 here yet'))
@@ -97,7 +97,7 @@ test('who never heard of the question knows the first level; any other failure s
   assert.equal(one.timers.timerCount, 0)
 })
 
-test('what a process said does not count for the next one', async () => {
+test("a process's response does not apply to its successor", async () => {
   const one = new Requester()
   one.answers.push(fails('no method 12 here yet'))
   one.levels.peerUp(PEER)
@@ -115,7 +115,7 @@ test('what a process said does not count for the next one', async () => {
   assert.equal(one.timers.timerCount, 0)
 })
 
-test('a process that is gone, or whose successor is up, is asked no more; nor is any once the node closes', async () => {
+test('retries stop when the process is gone or replaced, and when the node closes', async () => {
   const one = new Requester()
   const failure = 'too many calls in work'
   one.answers.push(fails(failure))

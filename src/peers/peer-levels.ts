@@ -1,5 +1,5 @@
-// Which levels of formats the other nodes know (`base/format-level.ts`). Each node asks each other one anew whenever that one is up:
-// what ran there before may have been another build. Nothing of it is written down.
+// Tracks which feature levels the other nodes support (`base/format-level.ts`). A node queries each peer again whenever it comes up,
+// because it may have restarted as a different build. Nothing here is persisted.
 
 import type { NodeId } from '../base/brand.ts'
 import { Level, type LevelRange } from '../base/format-level.ts'
@@ -10,18 +10,18 @@ import { emptyBody, structBody } from './rpc-bodies.ts'
 import { isNoMethod, type RpcTransport } from './rpc.ts'
 import { LAST_CALL_METHOD } from './methods.ts'
 
-/** What a process says of itself. */
+/** What a process reports about its build. */
 export interface BuildFacts {
   readonly levels: LevelRange
-  /** Of Chronik, for people; null: it does not say. */
+  /** The Chronik version, for display. Null if the build does not report it. */
   readonly version: string | null
-  /** By this node's monotonic clock: since when the builds there have known the latest of these levels, as far as is known. */
+  /** Since when that node has supported the highest of these levels, as far as is known, by this node's monotonic clock. */
   readonly knownSinceMs: number
-  /** The last method of calls that it answers; 0: one before STOPPING, since builds have said it only from that on. */
+  /** The highest RPC number that the build serves. 0 for builds that predate STOPPING, which do not report it. */
   readonly lastCall: number
 }
 
-/** A build that does not know the question. */
+/** The facts assumed for a build that lacks the BUILD RPC. */
 const WITHOUT_LEVELS = { levels: { min: Level.FIRST, max: Level.FIRST }, version: null, lastCall: 0 }
 
 const ANSWER_MS_MAX = 1_000
@@ -37,7 +37,7 @@ export const BUILD_RPC = defineRpc({
       field('min', int16),
       field('max', int16),
       field('version', string),
-      /** For how long the builds there have known the latest level. */
+      /** How long the node has supported its highest level. */
       field('knownForMs', int64, { since: 1, default: 0 }),
       field('lastCall', int16, { tag: 0, default: 0 }),
     ],
@@ -54,7 +54,7 @@ export interface PeerLevelsOptions {
 
 export class PeerLevels {
   readonly #options: PeerLevelsOptions
-  /** Of the processes that are up; undefined: asked, and not known yet. */
+  /** One entry per connected peer. `facts` is undefined until the peer has responded. */
   readonly #peers = new Map<NodeId, { facts: BuildFacts | undefined; again?: Timer }>()
 
   constructor(options: PeerLevelsOptions) {
@@ -73,12 +73,12 @@ export class PeerLevels {
     return { levels, version, knownSinceMs, lastCall: LAST_CALL_METHOD }
   }
 
-  /** Undefined: it is not up, or has not said so yet. */
+  /** Returns undefined if the peer is down or has not reported its build yet. */
   of(peer: NodeId): BuildFacts | undefined {
     return this.#peers.get(peer)?.facts
   }
 
-  /** Another process may run there from now on. */
+  /** Queries the peer's build again, because a different process may be running there. */
   peerUp(peer: NodeId): void {
     this.peerDown(peer)
     this.#peers.set(peer, { facts: undefined })
@@ -106,7 +106,7 @@ export class PeerLevels {
       if (isNoMethod(error, BUILD_RPC.id)) {
         asked.facts = { ...WITHOUT_LEVELS, knownSinceMs: clock.monotonicMs() }
       }
-      // Whatever else went wrong says nothing of the build.
+      // Any other failure says nothing about the build, so retry.
       else if (this.#peers.get(peer) === asked) {
         asked.again = this.#options.timers.after(AGAIN_MS, () => void this.#ask(peer))
       }

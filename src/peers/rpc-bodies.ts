@@ -26,7 +26,7 @@ export function structBody<const F extends readonly Field[]>(
 ): RpcBody<StructOf<F>, unknown> {
   const format = versioned({ name, versions: [0, version], flexibleSince: 0, fields })
   return {
-    // Whatever a struct reads it can write, but the compiler can't see that while the fields are generic.
+    // A struct can encode whatever it decodes, but the compiler cannot prove that for generic fields.
     encode: (value) => encodeVersioned(format, version, value as never),
     decode: (bytes) => decodeVersioned(format, bytes, options).value,
   }

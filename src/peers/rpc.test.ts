@@ -1,4 +1,4 @@
-// Calls between two nodes: each is answered once, or fails, and then whether it was done is unknown.
+// Tests RPCs between two nodes. Each call gets one response, or fails with an unknown outcome.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -44,7 +44,7 @@ class Pair {
     })
   }
 
-  /** Another process takes the place of the first node's. */
+  /** Restarts the first node as a new process. */
   restartOne(): void {
     this.two.sessionEnded(ONE)
     this.one.close()
@@ -59,7 +59,7 @@ class Pair {
 const failsWith = (call: Promise<unknown>, message: RegExp): Promise<void> =>
   assert.rejects(call, (error) => error instanceof CallError && message.test(error.message))
 
-test('a call comes back with its answer, each with its own', async () => {
+test('each call resolves with its own response', async () => {
   const pair = new Pair()
   const answers: (() => void)[] = []
   pair.two.handle(METHOD, async (from, body) => {
@@ -74,14 +74,14 @@ test('a call comes back with its answer, each with its own', async () => {
   assert.equal(pair.time.timerCount, 0)
 })
 
-test('a handler that fails says why, and so does a node without one', async () => {
+test('a call fails with the reason if the handler throws or is missing', async () => {
   const pair = new Pair()
   await failsWith(pair.call('a'), /no method 7 here yet/)
   pair.two.handle(METHOD, () => Promise.reject(new Error('not today')))
   await failsWith(pair.call('a'), /^not today$/)
 })
 
-test('a call fails at once while the node can not be reached, and when it goes away', async () => {
+test('a call fails at once if the node is unreachable or goes down', async () => {
   const pair = new Pair()
   pair.state = 'down'
   await failsWith(pair.call('a'), /node 2 can't be reached/)
@@ -94,7 +94,7 @@ test('a call fails at once while the node can not be reached, and when it goes a
   assert.equal(pair.time.timerCount, 0)
 })
 
-test('a call that takes too long fails; its answer comes too late for anything', async () => {
+test('a call that times out fails, and its late response is ignored', async () => {
   const pair = new Pair()
   pair.two.handle(METHOD, (_from, body) => Promise.resolve(body))
   pair.state = 'held'
@@ -106,7 +106,7 @@ test('a call that takes too long fails; its answer comes too late for anything',
   assert.equal(await pair.call('b'), 'b')
 })
 
-test('an answer of another node than was asked is none', async () => {
+test('a response from a node other than the callee is ignored', async () => {
   const pair = new Pair()
   pair.state = 'held'
   const call = pair.call('a')
@@ -119,7 +119,7 @@ test('an answer of another node than was asked is none', async () => {
   assert.equal(await call, 'y')
 })
 
-test('one peer has a bounded number of calls in work', async () => {
+test('the number of calls in progress per peer is bounded', async () => {
   const pair = new Pair()
   const answers: (() => void)[] = []
   pair.two.handle(METHOD, async (_from, body) => {
@@ -136,7 +136,7 @@ test('one peer has a bounded number of calls in work', async () => {
   assert.equal(await next, 'next')
 })
 
-test('whoever closes lets none of its calls wait', async () => {
+test('closing fails all pending calls', async () => {
   const pair = new Pair()
   pair.state = 'held'
   const calls = [pair.call('a'), pair.call('b')]
@@ -145,7 +145,7 @@ test('whoever closes lets none of its calls wait', async () => {
   assert.equal(pair.time.timerCount, 0)
 })
 
-test('what a process asked is not answered to the one that took its place', async () => {
+test('a response to one process is not delivered to its successor', async () => {
   const pair = new Pair()
   const answers: ((body: Uint8Array) => void)[] = []
   pair.two.handle(METHOD, () => new Promise((resolve) => answers.push(resolve)))
@@ -153,7 +153,7 @@ test('what a process asked is not answered to the one that took its place', asyn
   await nextTurns(3)
   pair.restartOne()
   await failsWith(before, /closing/)
-  // Both count from one on.
+  // Both processes number their calls from 1.
   const call = pair.call('of the process now')
   await nextTurns(3)
   answers[0]!(Buffer.from('before'))
@@ -201,7 +201,7 @@ test('RPCs that share a number are told apart by the first byte', async () => {
   await failsWith(testRpc({ kind: 2 }).call(pair.one, TWO, [], 100), /the kind of RPC 2 is unknown/)
 })
 
-test('a peer supports an RPC if its build has the number and knows the level', () => {
+test("a peer supports an RPC if its build has the RPC's number and feature level", () => {
   const build = (lastCall: number, max: number) => ({ lastCall, levels: { min: 1, max } })
   const late = testRpc({ name: 'CATCH_UPS', since: 12 })
   const builds = [undefined, build(19, 12), build(20, 11), build(20, 12)]

@@ -1,8 +1,9 @@
-// The transport of RPCs between nodes: it carries the bytes of a request and of its response over the control lane. Modules use it through
-// their definitions (`define-rpc.ts`). Raft's frequent messages have frames of their own.
+// The transport for RPCs between nodes. It carries request and response bytes over the control lane. Modules use it through their RPC
+// definitions (`define-rpc.ts`). Raft's frequent messages have their own frame kinds.
 //
-// CALL: u8 kind, u32 call, u16 method, body. ANSWER: u8 kind, u32 call, u8 status, body (0: the result; 1: why it failed, as text).
-// Each end counts its own calls; an answer that nobody waits for is dropped.
+// CALL: u8 kind, u32 call id, u16 method, body.
+// ANSWER: u8 kind, u32 call id, u8 status, body (status 0: the result; 1: the error text).
+// Each side numbers its own calls. A response without a pending call is dropped.
 
 import type { NodeId } from '../base/brand.ts'
 import type { Logger, Timer, Timers } from '../env/env.ts'
@@ -10,14 +11,14 @@ import type { Reader } from '../protocol/reader.ts'
 import { Writer } from '../protocol/writer.ts'
 import { FrameKind } from './frame-kinds.ts'
 
-/** The node could not be reached, went away, took too long, or gave no valid response: whether it did what was asked is unknown. */
+/** The node was unreachable, disconnected, timed out or sent no valid response, so the outcome of the call is unknown. */
 export class CallError extends Error {
   override readonly name = 'CallError'
 }
 
 /**
- * The other node's build does not know the method. It says so in these words, since it has no other way: the text belongs to the
- * protocol and never changes.
+ * Whether the error means that the peer's build lacks the method. Only the error text tells, so that text is part of the protocol and
+ * must never change.
  */
 export function isNoMethod(error: unknown, method: number): boolean {
   return error instanceof CallError && error.message === noMethod(method)
@@ -49,20 +50,20 @@ interface Pending {
 }
 
 const CLOSING = 'this node is closing'
-/** Calls that one peer may have in work here. */
+/** The most calls from one peer that this node handles concurrently. */
 const IN_WORK_MAX = 256
 
 export class Rpc implements RpcTransport {
   readonly #timers: Timers
   readonly #log: RpcOptions['log']
   readonly #send: RpcOptions['send']
-  /** By method, then by kind. */
+  /** Keyed by method, then by kind. */
   readonly #handlers = new Map<number, Map<number | undefined, CallHandler>>()
-  /** The methods in which a peer has sent a malformed body during its present session. */
+  /** The methods for which each peer has sent a malformed body in its current session. */
   readonly #malformed = new Map<NodeId, Set<number>>()
   readonly #pending = new Map<number, Pending>()
   readonly #inWork = new Map<NodeId, number>()
-  /** How often the sessions with a peer ended. */
+  /** The number of sessions with each peer that have ended. */
   readonly #sessions = new Map<NodeId, number>()
   #next = 1
   #closed = false
@@ -126,7 +127,7 @@ export class Rpc implements RpcTransport {
     }
   }
 
-  /** The connections with the peer ended: what it asked until now is answered no more, since another process may ask next. */
+  /** Called when the peer's connections have closed. Responses to its earlier calls are dropped, because a new process may connect next. */
   sessionEnded(node: NodeId): void {
     this.#sessions.set(node, this.#sessionOf(node) + 1)
     this.#malformed.delete(node)
@@ -173,7 +174,7 @@ export class Rpc implements RpcTransport {
     }
   }
 
-  /** An answer that can't be sent is lost with its connection; the caller learns that. */
+  /** Sends a response. If that fails, the caller notices through the lost connection or its timeout. */
   #answer(to: NodeId, id: number, status: number, body: Uint8Array): void {
     const writer = new Writer(16)
     writer.int8(FrameKind.ANSWER)

@@ -1,4 +1,4 @@
-// Who goes first of nodes that are told to stop at nearly the same moment, however their messages cross.
+// Tests the shutdown order of nodes that are signalled at nearly the same time, however their messages interleave.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -11,7 +11,7 @@ import { StopOrder } from './stop-order.ts'
 const buildWith = (lastCall: number | undefined) =>
   lastCall === undefined ? undefined : { levels: { min: 1, max: 1 }, lastCall }
 
-/** Nodes whose calls arrive when the test says so. */
+/** Nodes whose RPCs are delivered under the test's control. */
 class Nodes {
   readonly ids: readonly NodeId[]
   readonly orders = new Map<NodeId, StopOrder>()
@@ -19,7 +19,7 @@ class Nodes {
   readonly down = new Set<NodeId>()
   readonly lastCalls = new Map<NodeId, number | undefined>()
   readonly #handlers = new Map<NodeId, CallHandler>()
-  /** What is on its way: a request, and then its answer. */
+  /** Messages in flight: first a request, then its response. */
   readonly waiting: (() => Promise<void>)[] = []
 
   constructor(count: number) {
@@ -58,7 +58,7 @@ class Nodes {
     return this.orders.get(asNodeId(id))!
   }
 
-  /** All that is on its way arrives, in that order. */
+  /** Delivers all messages in flight, in order. */
   async deliver(): Promise<void> {
     for (;;) {
       await new Promise(setImmediate)
@@ -78,7 +78,7 @@ class Nodes {
 
 const [one, two, three] = [asNodeId(1), asNodeId(2), asNodeId(3)]
 
-test('who was told before goes first; of two that know nothing of each other the lower id does', async () => {
+test('the node signalled first stops first, and the lower id wins if neither knows of the other', async () => {
   const nodes = new Nodes(3)
   await nodes.told(3, 2)
   assert.equal(nodes.order(3).goesFirst(two), true)
@@ -95,14 +95,14 @@ test('who was told before goes first; of two that know nothing of each other the
   )
 })
 
-test('who has decided to go is first in any case', async () => {
+test('a node that has decided to leave always goes first', async () => {
   const nodes = new Nodes(2)
   nodes.order(2).leave()
   await nodes.told(1)
   assert.deepEqual([nodes.order(1).goesFirst(two), nodes.order(1).isTold(two)], [true, true])
 })
 
-test('a node that has not answered is not counted on; an older build, which never will, is', async () => {
+test('a node that has not responded is treated as stopping, unless it is an older build without the RPC', async () => {
   const nodes = new Nodes(3)
   nodes.lastCalls.set(two, 12)
   nodes.lastCalls.set(three, undefined)
@@ -119,7 +119,7 @@ test('a node that has not answered is not counted on; an older build, which neve
   assert.equal(nodes.order(1).goesFirst(three), false)
 })
 
-test('each says whom it reaches; who has not answered says nothing of it', async () => {
+test('each node reports which peers it reaches, which is unknown until it has responded', async () => {
   const nodes = new Nodes(3)
   assert.equal(nodes.order(1).reaches(two, three), undefined)
   await nodes.told(1)
@@ -131,7 +131,7 @@ test('each says whom it reaches; who has not answered says nothing of it', async
   assert.equal(nodes.order(1).reaches(two, three), undefined)
 })
 
-test('what a process said counts until the next one runs there', async () => {
+test("a process's report stays valid until a new process runs on that node", async () => {
   const nodes = new Nodes(3)
   await nodes.told(2)
   await nodes.told(1)
@@ -141,19 +141,19 @@ test('what a process said counts until the next one runs there', async () => {
   assert.deepEqual([nodes.order(1).isTold(two), nodes.order(1).goesFirst(two)], [false, true])
   await nodes.told(1)
   assert.equal(nodes.order(1).goesFirst(two), false)
-  // It has heard of the turn of node 1, so its own comes after that.
+  // Node 2 has seen node 1's turn, so it takes a later one.
   await nodes.told(2)
   assert.equal(nodes.order(1).goesFirst(two), false)
   assert.equal(nodes.order(2).goesFirst(one), true)
 })
 
-test('however messages cross, all that decide by what they know agree on one order', async () => {
+test('all nodes agree on one order, however their messages interleave', async () => {
   const steps = fc.array(fc.tuple(fc.constantFrom('tell', 'ask', 'deliver'), fc.nat(100)), { maxLength: 60 })
   await fc.assert(
     fc.asyncProperty(steps, async (script) => {
       const nodes = new Nodes(4)
       const told = new Set<NodeId>()
-      /** Each, when it has heard from all: whom it does without. */
+      /** For each node that has heard from all others, the peers that it expects to stop first. */
       const without = new Map<NodeId, ReadonlySet<NodeId>>()
       const ask = async (id: NodeId): Promise<void> => {
         const order = nodes.order(id)
@@ -185,8 +185,8 @@ test('however messages cross, all that decide by what they know agree on one ord
   )
 })
 
-test('what nodes tell each other keeps its bytes', async () => {
-  // It reaches node 2 itself.
+test('the wire format of the STOPPING RPC is stable', async () => {
+  // The sender reaches node 2.
   const reaches = '0100' + '05' + '02' + '00000002'
   const [one, two] = [asNodeId(1), asNodeId(2)]
   const sent: string[] = []

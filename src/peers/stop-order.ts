@@ -1,6 +1,7 @@
-// Nodes that are told to stop at the same moment go one after the other. Each tells the others that it has been told, and hears whether
-// they have been: a turn, greater than all that it knew of by then, says who goes first; of equal ones the lower id does. So of two nodes
-// at least one knows of the other before it goes, and both agree on the order. Builds that know nothing of this go when they are told.
+// Orders the controlled shutdowns of nodes that are signalled at the same time, so that they stop one after another. A signalled node
+// takes a turn number above all that it has seen, and exchanges turns with its peers. The lower turn stops first, and the lower node
+// id breaks ties. So of any two nodes at least one knows about the other before it stops, and both agree on the order. Builds without
+// this RPC stop as soon as they are signalled.
 
 import type { NodeId } from '../base/brand.ts'
 import { array, bool, field, int32, int64 } from '../protocol/schema.ts'
@@ -14,11 +15,11 @@ const ANSWER_MS_MAX = 1_000
 const stopBody = structBody(
   'Stopping',
   [
-    /** 0: it has not been told to stop. */
+    /** The sender's position in the shutdown order, or 0 if it has not been told to stop. */
     field('turn', int64),
-    /** It has decided to go, so it is first whatever its turn. */
+    /** True if the sender has decided to leave, so that it goes first whatever its turn. */
     field('leaves', bool),
-    /** The nodes that it reaches itself. What it knows of their replicas it has said before. */
+    /** The peers that the sender can reach. It has already reported what it knows about their replicas. */
     field('reaches', array(int32), { tag: 0, default: [] }),
   ],
   { newerAs: 'last' },
@@ -34,9 +35,9 @@ export interface StopOrderOptions {
   readonly peers: () => readonly NodeId[]
   readonly calls: RpcTransport
   readonly isUp: (peer: NodeId) => boolean
-  /** Of the process that is connected. */
+  /** The boot id of the peer's connected process. */
   readonly bootIdOf: (peer: NodeId) => string | undefined
-  /** Undefined: not known yet. */
+  /** Returns undefined if the peer's build is not known yet. */
   readonly buildOf: (peer: NodeId) => PeerBuild | undefined
 }
 
@@ -44,8 +45,8 @@ const TURNS_PER_MACHINE = 2 ** 8
 const TURNS_PER_ROUND = 2 ** 28
 
 /**
- * One turn for all shards of a machine, later than each of their own. It differs from the turns of other machines, because a tie is
- * decided by node ids, by which two machines could each wait for a shard of the other.
+ * Returns one turn for all shards of a machine, later than each shard's own. It differs from other machines' turns, because ties are
+ * broken by node id, which could make two machines each wait for a shard of the other.
  */
 export function machineTurn(turns: readonly number[], machine: number): number {
   const round = Math.floor(Math.max(...turns) / TURNS_PER_ROUND) + 1
@@ -55,9 +56,9 @@ export function machineTurn(turns: readonly number[], machine: number): number {
 export class StopOrder {
   readonly #options: StopOrderOptions
   #own = { turn: 0, leaves: false }
-  /** The greatest turn that this node has heard of. */
+  /** The highest turn that this node has seen. */
   #latest = 0
-  /** What each process said last; also of one that has gone since, until another runs there. */
+  /** The latest message from each peer. It is kept after the process exits, until a new one runs on that node. */
   readonly #said = new Map<NodeId, Stopping & { readonly bootId: string }>()
 
   constructor(options: StopOrderOptions) {
@@ -68,23 +69,23 @@ export class StopOrder {
     })
   }
 
-  /** This node is told to stop. Returns its turn. */
+  /** Called when this node is told to stop. Returns its turn. */
   begin(): number {
     if (this.#own.turn === 0) this.#own = { ...this.#own, turn: this.#latest + 1 }
     return this.#own.turn
   }
 
-  /** Takes a later turn. That is safe before this node has acted on its turn: a node that was to go first still does. */
+  /** Moves to a later turn. That is safe until this node has acted on its turn, because any node that was ahead of it stays ahead. */
   postpone(turn: number): void {
     this.#own = { ...this.#own, turn: Math.max(turn, this.#own.turn) }
   }
 
-  /** It goes, whoever else was told meanwhile. */
+  /** Commits this node to stopping, whichever other nodes have been told to stop meanwhile. */
   leave(): void {
     this.#own = { ...this.#own, leaves: true }
   }
 
-  /** Tells all that are up, and hears from them; who does not answer is asked again the next time. */
+  /** Exchanges turns with all live peers. A peer that does not respond is asked again in the next exchange. */
   async exchange(): Promise<void> {
     const { peers, calls, isUp } = this.#options
     const ask = async (peer: NodeId): Promise<void> => {
@@ -104,14 +105,14 @@ export class StopOrder {
     return said !== undefined && (said.turn > 0 || said.leaves)
   }
 
-  /** Whether the one reaches the other, as it has said itself; undefined: it has not, or its build never does. */
+  /** Whether `peer` has reported that it reaches `other`. Undefined if its current process has not reported, as older builds never do. */
   reaches(peer: NodeId, other: NodeId): boolean | undefined {
     const said = this.#said.get(peer)
     if (said === undefined || said.bootId !== this.#options.bootIdOf(peer)) return undefined
     return said.reaches.includes(other)
   }
 
-  /** Whether this node has to do without the peer, though that is up: it goes first, or has yet to say whether it does. */
+  /** Whether this node must not rely on a live peer, because that peer stops first or has not yet reported whether it does. */
   goesFirst(peer: NodeId): boolean {
     const knows = this.#knows(peer)
     if (knows === false) return false
@@ -123,7 +124,7 @@ export class StopOrder {
     return said.turn === turn ? peer < this.#options.nodeId : said.turn < turn
   }
 
-  /** Another process may run there from now on. */
+  /** Discards the peer's last message if a new process is running there. */
   peerUp(peer: NodeId): void {
     if (this.#said.get(peer)?.bootId !== this.#options.bootIdOf(peer)) this.#said.delete(peer)
   }

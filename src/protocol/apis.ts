@@ -1,5 +1,4 @@
-// The APIs whose messages this codec has, by name. What a node advertises is the broker's table,
-// never wider than this.
+// The APIs whose messages this codec has, by name. The broker's own table decides what a node advertises, which is always a subset of this.
 
 import type { AnyApi } from './message.ts'
 import { alterConfigs } from './messages/alter-configs.ts'

@@ -1,4 +1,4 @@
-// The schema machinery: what every message does in every version, and the finer rules on small schemas.
+// Tests of the schema-driven codec: round trips of every message in every version, and edge cases on small schemas.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -20,7 +20,7 @@ import { MESSAGES, versionsOf } from './testing/catalogue.ts'
 import { generate } from './testing/generate.ts'
 import { seeded } from './testing/random.ts'
 
-test('what is written in a version is read back, for every message and version', () => {
+test('every message round-trips in every version', () => {
   const size = { arrayMin: 0, arrayMax: 4, bytesMax: 40, long: true }
   for (const message of MESSAGES) {
     for (const version of versionsOf(message)) {

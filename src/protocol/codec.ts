@@ -50,7 +50,7 @@ function arrayCodec(element: ValueCodec, { flexible }: Version, options: Nullabi
       if (!checkLength(reader, length, options)) return null
       reader.claimElements(length, elementBytesMin)
       if (length === 0) return []
-      // Often there is one, and an empty array that grows takes room for 17.
+      // Many arrays have one element, and pushing onto an empty array allocates capacity for 17.
       const values = [element.decode(reader)]
       for (let i = 1; i < length; i++) values.push(element.decode(reader))
       return values
@@ -88,7 +88,7 @@ function compileField(field: Field, version: Version): CompiledField {
   return { name: field.name, codec, default: standard, fallback: isOmittable(field.options) ? standard : undefined }
 }
 
-/** The rule that the input types follow (`Omittable` in schema.ts). */
+/** The runtime counterpart of the `Omittable` type in schema.ts. */
 function isOmittable({ default: standard, since, until, tag }: FieldOptions): boolean {
   return [standard, since, until, tag].some((option) => option !== undefined)
 }
@@ -153,7 +153,7 @@ function nullableStruct(struct: ValueCodec): ValueCodec {
   }
 }
 
-/** See `FieldOptions.writesNull`. Only null and an empty array take a single byte. */
+/** Encodes null as a single zero byte (see `FieldOptions.writesNull`). Only null and an empty array take a single byte. */
 function withZeroForNull(codec: ValueCodec): ValueCodec {
   return {
     bytesMin: 1,
@@ -166,7 +166,7 @@ function withZeroForNull(codec: ValueCodec): ValueCodec {
   }
 }
 
-/** KIP-482: the tags ascend; what is unknown is skipped. */
+/** Decodes tagged fields (KIP-482). Tags must ascend, and unknown tags are skipped. */
 function decodeTagged(reader: Reader, known: readonly TaggedField[], value: Values, count: number): void {
   if (count * 2 > reader.remaining) reader.fail(`${count} tagged fields`)
   let previous = -1

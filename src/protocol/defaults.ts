@@ -1,10 +1,10 @@
-// What a field holds when nothing was said about it, and whether a value is just that.
+// Computes the default value of a field, and tests whether a value equals its default.
 
 import { ZERO_UUID, type FieldOptions, type TypeNode } from './schema.ts'
 
 type Values = Record<string, unknown>
 
-/** The value that stands for "not given". Shared, so arrays and structs are frozen. */
+/** Returns the value of an omitted field. Defaults are shared, so arrays and structs are frozen. */
 export function defaultOf(field: { readonly type: TypeNode; readonly options: FieldOptions }): unknown {
   if (field.options.default !== undefined) return field.options.default
   return zeroOf(field.type)
@@ -35,7 +35,7 @@ function zeroOf(node: TypeNode): unknown {
   }
 }
 
-/** Equality of a given value with a default; fields left out of a struct count as their defaults. */
+/** Whether `given` equals the default value `standard`. Fields omitted from a struct count as their defaults. */
 export function sameValue(given: unknown, standard: unknown): boolean {
   if (given === standard || given === undefined) return true
   if (given === null || standard === null) return false

@@ -1,9 +1,8 @@
-// Kafka's error codes (Errors.java, 4.4): what a response says went wrong, and whether a client may
-// try again as it is.
+// Kafka's error codes (Errors.java, 4.4), each with a message and whether a client may retry the request unchanged.
 
 interface KafkaError<Code extends number = number> {
   readonly code: Code
-  /** Whether Kafka's clients retry by themselves (its exception is a RetriableException). */
+  /** Whether Kafka's clients retry automatically (the exception is a RetriableException). */
   readonly retriable: boolean
   readonly message: string
 }
@@ -183,7 +182,7 @@ const NAMES: ReadonlyMap<number, string> = new Map(
   Object.entries(KAFKA_ERRORS).map(([name, error]) => [error.code, name]),
 )
 
-/** The name of a code; codes that Kafka does not have are unknown errors, as in its clients. */
+/** Returns the name of an error code. Unknown codes map to UNKNOWN_SERVER_ERROR, as in Kafka's clients. */
 export function errorName(code: number): ErrorName {
   return (NAMES.get(code) ?? 'UNKNOWN_SERVER_ERROR') as ErrorName
 }

@@ -10,7 +10,7 @@ function codesIn(api: keyof typeof APIS, response: unknown): number[] {
   return codes
 }
 
-test('errors of partitions and of the whole are found, and what is left out is none', () => {
+test('top-level and per-partition error codes are found, and an omitted field counts as no error', () => {
   const partition = (errorCode: number) => ({ index: 0, errorCode })
   const { NONE, NOT_LEADER_OR_FOLLOWER, REQUEST_TIMED_OUT } = ErrorCode
   assert.deepEqual(
@@ -26,7 +26,7 @@ test('errors of partitions and of the whole are found, and what is left out is n
   assert.deepEqual(codesIn('ListPartitionReassignments', { errorCode: 0, topics: null }), [])
 })
 
-test('every served API but those without errors has some place for one', () => {
+test('every served API has an error code field, apart from the known exceptions', () => {
   const without = Object.values(APIS).filter(({ response }) => {
     const text = JSON.stringify(response.node)
     return !text.includes('"errorCode"')

@@ -1,19 +1,19 @@
-// Finds the error codes in a response: wherever its schema has an `errorCode`, of the whole or of a part. Compiled once per
-// message, so that an answer costs a look at each of those fields and no more.
+// Finds the error codes in a response, wherever its schema has an `errorCode` field, top-level or nested. The finder is compiled once
+// per message, so that it visits only those fields.
 
 import type { StructNode, TypeNode } from './schema.ts'
 
-/** Tells every code but 0 (none). */
+/** Calls `tell` with every error code in the response other than 0 (NONE). */
 export type ErrorFinder = (response: unknown, tell: (code: number) => void) => void
 
-/** AddPartitionsToTxn has a name of its own for it. */
+/** AddPartitionsToTxn names the field `partitionErrorCode`. */
 const ERROR_FIELDS: readonly string[] = ['errorCode', 'partitionErrorCode']
 
 export function errorFinder(node: StructNode): ErrorFinder {
   return finderOf(node) ?? (() => {})
 }
 
-/** Undefined where there is nothing to find. */
+/** Returns undefined if the type contains no error code field. */
 function finderOf(node: TypeNode): ErrorFinder | undefined {
   switch (node.kind) {
     case 'struct':

@@ -1,11 +1,11 @@
-// The codec where the process forbids code from text.
+// Tests the codec's fallback for processes that forbid code generation from strings.
 
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import path from 'node:path'
 import { test } from 'node:test'
 
-test('the loop reads and writes all golden vectors, too', () => {
+test('the fallback loop also decodes and encodes all golden vectors', () => {
   const golden = path.join(import.meta.dirname, 'golden.test.ts')
   const { NODE_TEST_CONTEXT: _, ...env } = process.env
   const flags = ['--disallow-code-generation-from-strings', '--test-reporter=tap']

@@ -12,18 +12,18 @@ export type Values = Record<string, unknown>
 export interface WalkedField {
   readonly name: string
   readonly codec: ValueCodec
-  /** It is written when the field is left out; undefined when the field must not be. */
+  /** The value to write if the field is omitted. Undefined if the field is required. */
   readonly fallback: unknown
 }
 
 export interface StructLayout {
   /** The untagged fields of this version. */
   readonly fields: readonly WalkedField[]
-  /** Of all fields. A decoded value has these names in this order, so all values of a type have one shape. */
+  /** The defaults of all fields. A decoded value has these keys in this order, so all values of a type share one V8 shape. */
   readonly defaults: Values
-  /** A count of tagged fields follows the others. */
+  /** True for a flexible version, in which the tagged fields follow the regular ones. */
   readonly flexible: boolean
-  /** Tagged fields and those that this version lacks, which are rarely set. Undefined: `writeRest` is always needed. */
+  /** The names of rarely set fields: tagged ones and those that this version lacks. Undefined if `writeRest` must always run. */
   readonly rare: readonly string[] | undefined
   /** Called if the count of tagged fields is not 0. */
   readonly readTagged: (reader: Reader, value: Values, count: number) => void

@@ -1,5 +1,4 @@
-// The frame splitter: any cut of a byte stream gives the same frames, and a bad size is refused
-// before it costs memory.
+// Tests that the frame splitter yields the same frames however the stream is chunked, and rejects a bad size before allocating.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -13,7 +12,7 @@ function framed(payload: Uint8Array): Buffer {
   return Buffer.concat([size, payload])
 }
 
-test('frames come out whole and in order, however the stream is cut', () => {
+test('frames come out complete and in order, however the stream is chunked', () => {
   const frames = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 12 })
   const cuts = fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1, maxLength: 20 })
   fc.assert(
@@ -23,7 +22,7 @@ test('frames come out whole and in order, however the stream is cut', () => {
       const out: Uint8Array[] = []
       for (let at = 0, i = 0; at < stream.length; i++) {
         const size = sizes[i % sizes.length]!
-        // A copy, so that a frame that kept a view of an earlier chunk is not repaired by the next.
+        // Push a copy, so that a later chunk cannot hide a frame's stale view of an earlier one.
         out.push(...splitter.push(new Uint8Array(stream.subarray(at, at + size))))
         at += size
       }
@@ -50,7 +49,7 @@ test('sizes that are negative or too large are refused before anything is alloca
   }
 })
 
-test('a large frame has little room while little has come, and all of it once much has', () => {
+test("a large frame's buffer stays small at first, and gets its full size once much has arrived", () => {
   const announced = 100_000_000
   const splitter = new FrameSplitter({ frameBytesMax: announced })
   const head = Buffer.alloc(4)
@@ -64,12 +63,12 @@ test('a large frame has little room while little has come, and all of it once mu
     rooms.push(splitter.roomBytes)
     if (splitter.bufferedBytes <= 98_304) assert.ok(splitter.roomBytes <= 98_304)
   }
-  // The bytes that have come are copied a few times at most, and never when they are many.
+  // Received bytes are copied only a few times, and never once there are many.
   assert.ok(new Set(rooms).size <= 4, `room was ${[...new Set(rooms)].join(', ')}`)
   assert.equal(splitter.roomBytes, announced)
 })
 
-test('a stream that ended gives the room of its last frame back at once', () => {
+test('an ended stream frees the buffer of its incomplete frame immediately', () => {
   const splitter = new FrameSplitter({ frameBytesMax: 50_000_000 })
   const stream = framed(new Uint8Array(50_000_000))
   splitter.push(stream.subarray(0, 1_000_000))
@@ -80,7 +79,7 @@ test('a stream that ended gives the room of its last frame back at once', () => 
   assert.equal(splitter.announcedBytes + splitter.bufferedBytes, 0)
 })
 
-test('the first bytes of a frame can be looked at before it is whole', () => {
+test('the first bytes of an incomplete frame can be inspected', () => {
   const splitter = new FrameSplitter({ frameBytesMax: 100 })
   const stream = framed(new Uint8Array([1, 2, 3, 4, 5, 6]))
   splitter.push(stream.subarray(0, 7))
@@ -103,7 +102,7 @@ test('a large frame grows with what has arrived', () => {
   assert.ok(Buffer.from(out[0]!).equals(payload))
 })
 
-test('bytes that are put into lent room make the same frames, also where those grow', () => {
+test('bytes received into a lent buffer yield the same frames, even when the buffer grows', () => {
   const payloads = [2_500_000, 7, 150_000].map((size) => new Uint8Array(size).map((_, i) => i % 251))
   const stream = Buffer.concat(payloads.map(framed))
   const splitter = new FrameSplitter({ frameBytesMax: 100_000_000 })
@@ -121,7 +120,7 @@ test('bytes that are put into lent room make the same frames, also where those g
   assert.ok(lentBytes > 0.99 * stream.length)
 })
 
-test('room that was lent is not freed: the system may still write to it', () => {
+test('a lent buffer is not freed, because the OS may still write to it', () => {
   const splitter = new FrameSplitter({ frameBytesMax: 1000 })
   splitter.push(framed(new Uint8Array(1000)).subarray(0, 104))
   assert.equal(splitter.lendRoom(901), undefined)

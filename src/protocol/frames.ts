@@ -1,34 +1,33 @@
-// Cuts a byte stream into Kafka's frames: an int32 size, then that many bytes. Work and memory are
-// bounded by what has arrived, not by what is announced, so a connection that promises a large
-// frame and stays silent costs little.
+// Splits a byte stream into Kafka's frames: an int32 size, then that many bytes. CPU and memory use depend on the bytes received, not
+// on the declared size, so a connection that declares a large frame and then stays silent costs little.
 //
-// Room for a frame doubles with its bytes while they are few. Who bounds the memory of many connections stops reading
-// during that time, or counts the frame as announced; so beyond it the frame gets its room in one piece, and each byte is
-// copied once at most. Much room is asked for only once much has come: the system gives pages when they are written to, but
-// the garbage collector counts all of it.
+// A frame's buffer doubles while it is small. By the time it outgrows that phase, the caller that limits memory across connections
+// has either stopped reading or charged the declared size, so the buffer is then allocated in one piece and each byte is copied at
+// most once. A large buffer is allocated only after much data has arrived, because the garbage collector counts all of it even though
+// the OS commits pages only when they are written.
 
 import { putBytes } from '../base/put-bytes.ts'
 import { ProtocolError } from './errors.ts'
 
 const SIZE_BYTES = 4
 const KIB = 1024
-/** The room that a frame gets at first, where it needs so much: enough for a batch as large as Kafka's producer makes it. */
+/** The initial buffer size for a frame that needs it, enough for a full batch from Kafka's producer. */
 const FIRST_ROOM = 20 * KIB
-/** Up to here, room doubles. */
+/** The buffer doubles until this many bytes have arrived. */
 const FEW_BYTES_MAX = 96 * KIB
-/** Up to here, there is room for as much at least; beyond, for the whole frame. */
+/** After the doubling phase, the buffer grows to this size. Once more has arrived, it grows to the full frame size. */
 const MANY_BYTES_MIN = 1024 * KIB
 
 export class FrameSplitter {
   readonly #frameBytesMax: number
-  /** The first bytes of a size that a chunk boundary cut. */
+  /** The bytes received so far of a size prefix that spans two chunks. */
   readonly #sizeBytes = new Uint8Array(SIZE_BYTES)
   #sizeFilled = 0
-  /** The frame being put together, or undefined between frames. */
+  /** The buffer of the frame being assembled, or undefined between frames. */
   #frame: Uint8Array<ArrayBuffer> | undefined
   #frameSize = 0
   #frameFilled = 0
-  /** A connection may write to this frame, so only the garbage collector knows when it can go. */
+  /** True if the socket may still write into the frame's buffer, in which case only the garbage collector may free it. */
   #isLent = false
 
   /** Frames larger than `frameBytesMax` (`socket.request.max.bytes`) are refused. */
@@ -36,35 +35,38 @@ export class FrameSplitter {
     this.#frameBytesMax = options.frameBytesMax
   }
 
-  /** Bytes held for a frame that is not whole yet. */
+  /** The number of bytes received of the incomplete frame. */
   get bufferedBytes(): number {
     return this.#sizeFilled + this.#frameFilled
   }
 
-  /** Memory taken for a frame that is not whole yet. */
+  /** The size of the buffer allocated for the incomplete frame. */
   get roomBytes(): number {
     return this.#frame?.length ?? 0
   }
 
-  /** The size of the frame that is not whole yet, as announced; 0 between frames. */
+  /** The declared size of the incomplete frame, or 0 between frames. */
   get announcedBytes(): number {
     return this.#frame === undefined ? 0 : this.#frameSize
   }
 
-  /** What has come of the frame that is not whole yet; undefined where that is less than `bytesMin`. Valid until the next `push`. */
+  /** Returns the received prefix of the incomplete frame, or undefined if it is shorter than `bytesMin`. Valid until the next `push`. */
   begun(bytesMin: number): Uint8Array | undefined {
     if (this.#frame === undefined || this.#frameFilled < bytesMin) return undefined
     return this.#frame.subarray(0, this.#frameFilled)
   }
 
-  /** The next bytes may be put here, and are not copied when they are pushed. Undefined where fewer than `bytesMin` have room. */
+  /**
+   * Lends out the free part of the frame's buffer, so that `push` need not copy bytes received into it. Returns undefined if fewer
+   * than `bytesMin` bytes are free.
+   */
   lendRoom(bytesMin: number): Uint8Array | undefined {
     if (this.roomBytes - this.#frameFilled < bytesMin) return undefined
     this.#isLent = true
     return this.#frame?.subarray(this.#frameFilled)
   }
 
-  /** The stream has ended. Gives back the room of a frame that will never be whole, without waiting for a collection. */
+  /** Call when the stream has ended. Frees the buffer of the incomplete frame without waiting for garbage collection. */
   discard(): void {
     if (!this.#isLent) this.#frame?.buffer.transfer(0)
     this.#frame = undefined
@@ -73,8 +75,8 @@ export class FrameSplitter {
   }
 
   /**
-   * The frames that are whole now, without their sizes. A frame that lies within one chunk is a view of it, so the chunk
-   * must not change afterwards. Throws `ProtocolError` for a negative or too large size; the stream is lost then.
+   * Returns the frames that this chunk completes, without their size prefixes. A frame within one chunk is a view of it, so the chunk
+   * must not be modified afterwards. Throws `ProtocolError` for a negative or oversized frame, after which the stream is unusable.
    */
   push(chunk: Uint8Array): Uint8Array[] {
     const frames: Uint8Array[] = []
@@ -126,7 +128,7 @@ export class FrameSplitter {
     return at + taken
   }
 
-  /** The frame with room for `needed` bytes. */
+  /** Returns the frame's buffer, grown if necessary to hold `needed` bytes. */
   #grown(needed: number): Uint8Array {
     const frame = this.#frame!
     if (needed <= frame.length) return frame
@@ -137,7 +139,7 @@ export class FrameSplitter {
   }
 }
 
-/** Not zeroed: nobody sees more of it than what has come. */
+/** Allocates without zeroing, which is safe because only the received bytes are ever exposed. */
 function room(bytes: number): Uint8Array<ArrayBuffer> {
   return Buffer.allocUnsafeSlow(bytes)
 }

@@ -1,5 +1,5 @@
-// The decoder against damaged bytes. Whatever arrives, it returns a value that the bytes account for, or throws
-// ProtocolError; never anything else, and never after allocating by a length that it did not check.
+// Fuzzes the decoder with corrupt bytes. For any input it must return a value whose size the bytes account for, or throw
+// ProtocolError. It must never throw anything else or allocate based on an unchecked length.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -69,7 +69,7 @@ function mutate(bytes: Uint8Array, random: Random): Buffer {
   return mutant
 }
 
-/** Runs a decoder; undefined when it refused as it should. */
+/** Runs a decoder, and returns undefined if it throws the expected error. */
 function attempt<T>(decode: () => T): T | undefined {
   try {
     return decode()
@@ -79,7 +79,7 @@ function attempt<T>(decode: () => T): T | undefined {
   }
 }
 
-/** Elements of all arrays in a value: each must have taken at least one byte. */
+/** Counts the elements of all arrays in a value. Each element must have consumed at least one byte. */
 function countElements(value: unknown): number {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return 0
   const children: unknown[] = Object.values(value)
@@ -105,7 +105,7 @@ test('mutated messages give a value or a protocol error', () => {
           }
           accepted++
           assert.ok(countElements(value) <= mutant.length)
-          // What was read can be written, and means the same.
+          // A decoded value must survive another round trip.
           const again = join(message.encode(value, version))
           assert.deepEqual(message.decode(again, version), value)
         } catch (error) {
@@ -117,7 +117,7 @@ test('mutated messages give a value or a protocol error', () => {
   assert.ok(accepted > 1000 && refused > 10_000, `${accepted} accepted, ${refused} refused`)
 })
 
-test('every proper prefix of a message is refused, and so is a byte after it', () => {
+test('every proper prefix of a message is rejected, and so is a trailing byte', () => {
   for (const message of MESSAGES) {
     for (const version of versionsOf(message)) {
       const size = { arrayMin: 1, arrayMax: 2, bytesMax: 5, long: false }
@@ -134,7 +134,7 @@ test('every proper prefix of a message is refused, and so is a byte after it', (
   }
 })
 
-test('an announced length is refused before memory is taken for it', () => {
+test('a declared length is rejected before memory is allocated for it', () => {
   const stride = process.env['EXHAUSTIVE_TESTS'] === undefined ? 5 : 1
   const before = process.memoryUsage()
   for (const message of MESSAGES) {
@@ -151,7 +151,7 @@ test('an announced length is refused before memory is taken for it', () => {
   assert.ok(after.rss - before.rss < 256 * 1024 * 1024, `${after.rss - before.rss} bytes`)
 })
 
-test('a beginning is never refused where the whole is not, and the whole is where it is malformed', () => {
+test('a partly received message is rejected only if the complete one is, and a malformed one always is', () => {
   const random = seeded(SEED)
   const outcome = (message: (typeof MESSAGES)[number], version: number, here: Uint8Array, bytes: number) => {
     try {
@@ -201,7 +201,7 @@ test('mutated headers give a header or a protocol error', () => {
   }
 })
 
-test('noise gives frames within the bound or a protocol error', () => {
+test('random bytes give frames within the size limit or a protocol error', () => {
   for (let seed = 0; seed < 300; seed++) {
     const random = seeded(SEED + seed)
     const splitter = new FrameSplitter({ frameBytesMax: 1000 })

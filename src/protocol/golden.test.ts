@@ -10,7 +10,7 @@ import { readFixtures } from './testing/fixtures.ts'
 const readText = (path: string): string => readFileSync(path, 'utf8')
 
 for (const message of MESSAGES) {
-  test(`${message.name} reads and writes what Kafka does`, () => {
+  test(`${message.name} decodes and encodes the same bytes as Kafka`, () => {
     const vectors = readFixtures(message, readText)
     for (const { version, bytes, value } of vectors) {
       assert.deepEqual(message.decode(bytes, version), value, `read version ${version}`)

@@ -1,7 +1,7 @@
-// Request and response headers. Which header a message has follows from its API and version: header
-// 2 (request) and 1 (response) in flexible versions, 1 and 0 before. Two exceptions are Kafka's:
-// the client id stays a plain nullable string in every header, and the ApiVersions response always
-// has header 0, since a client that asks does not know yet what the broker speaks (KIP-511).
+// Request and response headers. The header version follows from the API and its version: flexible versions use request header v2 and
+// response header v1, older ones v1 and v0. Kafka makes two exceptions: the client id is a non-compact nullable string in every
+// header, and the ApiVersions response always uses header v0, because the client does not yet know what the broker supports
+// (KIP-511).
 
 import { API_VERSIONS_KEY, apiInfo } from './api-keys.ts'
 import { ProtocolError } from './errors.ts'
@@ -17,14 +17,14 @@ export interface RequestHeader {
 
 export interface RequestFrame {
   readonly header: RequestHeader
-  /** What follows the header, not copied. */
+  /** The bytes after the header, as a view of the frame. */
   readonly body: Uint8Array
 }
 
-/** With so many bytes of a request it is known which API it is of, and in which version. */
+/** The length of the request prefix that holds the API key and version. */
 export const REQUEST_HEAD_BYTES = 4
 
-/** `head`: at least the first REQUEST_HEAD_BYTES of a request. */
+/** Reads the API key and version. `head` must hold at least the first `REQUEST_HEAD_BYTES` of a request. */
 export function decodeRequestHead(head: Uint8Array): Pick<RequestHeader, 'apiKey' | 'apiVersion'> {
   const reader = new Reader(head)
   reader.field = 'request header'
@@ -32,15 +32,15 @@ export function decodeRequestHead(head: Uint8Array): Pick<RequestHeader, 'apiKey
 }
 
 /**
- * Splits a frame (without its size) into header and body. The version need not be one that we speak, but the API must be
- * one that Kafka has: without knowing it, the header's own form is unknown.
+ * Splits a frame (without its size prefix) into header and body. The version may be unsupported, but the API key must be known,
+ * because it determines the header's format.
  */
 export function decodeRequestHeader(frame: Uint8Array): RequestFrame {
   const reader = new Reader(frame)
   return { header: readRequestHeader(reader), body: reader.rest() }
 }
 
-/** As `decodeRequestHeader`; the reader stands before the body then. */
+/** Like `decodeRequestHeader`, and leaves the reader positioned at the body. */
 export function readRequestHeader(reader: Reader): RequestHeader {
   reader.field = 'request header'
   const apiKey = reader.int16()
@@ -70,11 +70,11 @@ export function encodeRequestHeader(writer: Writer, header: RequestHeader): void
 
 export interface ResponseFrame {
   readonly correlationId: number
-  /** What follows the header, not copied. */
+  /** The bytes after the header, as a view of the frame. */
   readonly body: Uint8Array
 }
 
-/** The correlation id is always the first thing in a response; which request it answers decides how the rest is read. */
+/** Splits a response into correlation id and body. The header's format depends on the API and version of the request. */
 export function decodeResponseHeader(
   frame: Uint8Array,
   request: { readonly apiKey: number; readonly apiVersion: number },
@@ -109,12 +109,12 @@ function hasTaggedResponseHeader(request: { readonly apiKey: number; readonly ap
 }
 
 /**
- * Of one that we do not know. Kafka has no bound, and its headers no tagged fields so far; without one, random bytes would
- * now and then announce a field as large as their frame, which nothing refutes before it has come.
+ * The size limit of an unknown tagged field in a header. Kafka has no limit, and so far no tagged header fields. Without a limit,
+ * garbage could declare a field as large as its frame, and could not be rejected until all of it had arrived.
  */
 const TAGGED_FIELD_BYTES_MAX = 4096
 
-/** Headers have no tagged fields that we know; KIP-482 wants the tags ascending. */
+/** Skips a header's tagged fields, none of which are known. KIP-482 requires ascending tags. */
 function skipTaggedFields(reader: Reader): void {
   const count = reader.unsignedVarint()
   if (count * 2 > reader.remaining) reader.fail(`${count} tagged fields`)

@@ -9,12 +9,12 @@ import { ProtocolError } from './errors.ts'
 
 declare const checked: unique symbol
 
-/** Undefined for a valid value. Otherwise the path within the value and what is wrong there, such as `.voters[1] must be a string`. */
+/** Returns undefined for a valid value, or else the path and the problem, such as `.voters[1] must be a string`. */
 type Check = (value: unknown) => string | undefined
 
 /**
- * The property exists only for the compiler. This is an intersection because the compiler postpones the inference from a call that
- * returns a plain function type, which would leave the callbacks beside a `json.tuple(…)` in one argument untyped.
+ * A validator for `Value`; the property exists only at compile time. It is an intersection because TypeScript defers inference from a
+ * call that returns a plain function type, which would leave callbacks untyped in an argument that also contains a `json.tuple(…)`.
  */
 export type JsonType<Value = unknown> = Check & { readonly [checked]?: readonly [Value] }
 
@@ -34,7 +34,7 @@ type TupleOf<Items> = Items extends readonly [...infer Head, infer Last]
     : { readonly [I in keyof Items]: json.Infer<Items[I]> }
   : readonly []
 
-/** Returns `value` itself, or throws ProtocolError. `name` stands for the value in the error's message. */
+/** Returns `value` unchanged if it is valid, or throws ProtocolError. `name` identifies the value in the error message. */
 function check<Value>(type: JsonType<Value>, value: unknown, name: string): Value {
   const problem = type(value)
   if (problem !== undefined) throw new ProtocolError(name + problem)
@@ -67,13 +67,13 @@ function array<Item>(item: JsonType<Item>): JsonType<readonly Item[]> {
   return (value) => (Array.isArray(value) ? firstProblem(value.keys(), (i) => item(value[i])) : ' must be an array')
 }
 
-/** Further items are ignored. Optional items at the end may be missing. */
+/** A tuple type. Extra items are ignored, and trailing optional items may be missing. */
 function tuple<const Items extends readonly JsonType[]>(...items: Items): JsonType<TupleOf<Items>> {
   return (value) =>
     Array.isArray(value) ? firstProblem(items.keys(), (i) => items[i]!(value[i])) : ' must be an array'
 }
 
-/** Further fields are ignored. */
+/** An object type. Unknown fields are ignored. */
 function object<const F extends Fields>(fields: F): JsonType<FieldsOf<F>> {
   const names = Object.keys(fields)
   return (value) => (isObject(value) ? firstProblem(names, (name) => fields[name]!(value[name])) : NO_OBJECT)
@@ -84,7 +84,7 @@ function record<Value>(type: JsonType<Value>): JsonType<Readonly<Record<string, 
   return (value) => (isObject(value) ? firstProblem(Object.keys(value), (key) => type(value[key])) : NO_OBJECT)
 }
 
-/** A value of any of the types. For objects that name their kind, `variants` gives a more exact error. */
+/** A value of any of the types. For objects with a `kind` field, `variants` gives a more precise error. */
 function union<const Types extends readonly JsonType[]>(...types: Types): JsonType<json.Infer<Types[number]>> {
   return (value) => (types.some((type) => type(value) === undefined) ? undefined : types[0]!(value))
 }

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { describeCluster } from './messages/describe-cluster.ts'
 
-test('only a further shard has the tag that names its machine', () => {
+test('only an additional shard of a machine carries the machine tag', () => {
   const { response } = describeCluster
   const tagsByMachine = new Map([
     [null, '00'],

@@ -1,6 +1,5 @@
-// A message is a struct with a range of versions. Requests and responses come in pairs (`api`);
-// records that are persisted or travel inside other messages carry their version themselves, as a
-// leading int16 (`versioned`).
+// A message is a struct with a range of versions. Requests and responses come in pairs (`api`). Records that are persisted or
+// embedded in other messages carry their own version as a leading int16 (`versioned`).
 
 import { ALL_API_KEYS, type ApiName } from './api-keys.ts'
 import { compileStruct } from './codec.ts'
@@ -14,18 +13,18 @@ export interface MessageOptions {
   readonly name: string
   /** First and last version that can be read and written. */
   readonly versions: readonly [min: number, max: number]
-  /** First version with compact lengths and tagged fields (KIP-482); never, when absent. */
+  /** The first version with compact lengths and tagged fields (KIP-482). If absent, no version is flexible. */
   readonly flexibleSince?: number
 }
 
-/** Reads `Value`; writes `Input`, which may leave out fields that have a default. */
+/** The codec of one message in all its versions. It decodes to `Value` and encodes `Input`, which may omit fields that have a default. */
 export class MessageFormat<Value, Input> {
   readonly name: string
   readonly minVersion: number
   readonly maxVersion: number
   readonly flexibleSince: number
   readonly node: StructNode
-  /** Filled once per version, with what depends on nothing but the schema. */
+  /** The compiled codec of each version, cached on first use. */
   readonly #codecs: (ValueCodec | undefined)[] = []
 
   constructor(options: MessageOptions, node: StructNode) {
@@ -44,7 +43,7 @@ export class MessageFormat<Value, Input> {
     return version >= this.flexibleSince
   }
 
-  /** Reads one whole message; bytes after it are an error, like everything else that is malformed (`ProtocolError`). */
+  /** Decodes one complete message. Throws `ProtocolError` if it is malformed or has trailing bytes. */
   decode(bytes: Uint8Array, version: number): Value {
     const codec = this.#codec(version)
     const reader = new Reader(bytes)
@@ -58,14 +57,14 @@ export class MessageFormat<Value, Input> {
     }
   }
 
-  /** As `decode`, for a sender that may know later fields: bytes after the message are left unread. */
+  /** Like `decode`, but ignores trailing bytes, which a newer sender may have added. */
   decodePrefix(bytes: Uint8Array, version: number): Value {
     return this.read(new Reader(bytes), version)
   }
 
   /**
-   * As `decodePrefix`, from where the reader stands. Of a reader that has only the beginning of a message: throws ProtocolError
-   * where none in this version begins so, MissingBytes where one might; then all that the reader has was well-formed.
+   * Like `decodePrefix`, from the reader's position. If the reader holds only a prefix of the message, throws `ProtocolError` if that
+   * prefix is invalid, and `MissingBytes` if it is valid so far.
    */
   read(reader: Reader, version: number): Value {
     const codec = this.#codec(version)
@@ -129,10 +128,10 @@ export interface Api<
   readonly response: MessageFormat<Response, ResponseInput>
 }
 
-/** Any API, when which one does not matter. */
+/** An API with untyped requests and responses. */
 export type AnyApi = Api
 
-/** Its key, and where its compact versions begin, are in the table of all of Kafka's APIs. */
+/** Defines an API. Its key and first flexible version are looked up in `ALL_API_KEYS`. */
 export function api<const Name extends ApiName, Request extends StructNode, Response extends StructNode>(definition: {
   readonly name: Name
   readonly versions: readonly [min: number, max: number]
@@ -152,13 +151,13 @@ export function api<const Name extends ApiName, Request extends StructNode, Resp
   }
 }
 
-/** What a server reads. */
+/** The request type of an API, as the server decodes it. */
 export type RequestOf<A> = A extends { readonly request: MessageFormat<infer R, infer _> } ? R : never
-/** What a client writes. */
+/** The request type of an API, as the client encodes it. */
 export type RequestInputOf<A> = A extends { readonly request: MessageFormat<infer _, infer R> } ? R : never
-/** What a client reads. */
+/** The response type of an API, as the client decodes it. */
 export type ResponseOf<A> = A extends { readonly response: MessageFormat<infer R, infer _> } ? R : never
-/** What a server writes. */
+/** The response type of an API, as the server encodes it. */
 export type ResponseInputOf<A> = A extends { readonly response: MessageFormat<infer _, infer R> } ? R : never
 
 export type ValueOf<M> = M extends MessageFormat<infer V, infer _> ? V : never
@@ -171,7 +170,7 @@ export function versioned<const F extends readonly Field[]>(
   return new MessageFormat(options, struct(options.fields))
 }
 
-/** The version as an int16, then the record; in one piece. */
+/** Encodes the version as an int16, followed by the record, into a single buffer. */
 export function encodeVersioned<Value, Input>(
   message: MessageFormat<Value, Input>,
   version: number,
@@ -184,8 +183,8 @@ export function encodeVersioned<Value, Input>(
 }
 
 /**
- * Reads what `encodeVersioned` wrote. A version beyond the last one known is refused, or, `newerAs: 'last'`, read as the
- * last one known with bytes after it ignored: Kafka's rule for the consumer protocol (`ConsumerProtocol`).
+ * The inverse of `encodeVersioned`. An unknown newer version is rejected. With `newerAs: 'last'`, it is instead read as the latest
+ * known version and trailing bytes are ignored, as Kafka's `ConsumerProtocol` does.
  */
 export function decodeVersioned<Value, Input>(
   message: MessageFormat<Value, Input>,
@@ -200,7 +199,7 @@ export function decodeVersioned<Value, Input>(
   return { version, value: message.decodePrefix(body, readAs) }
 }
 
-/** The int16 that opens a versioned record. In the keys of __consumer_offsets it tells which kind of record it is. */
+/** Reads the leading int16 of a versioned record. In the keys of __consumer_offsets, it is the record type. */
 export function peekVersion(bytes: Uint8Array): number {
   return new Reader(bytes).int16()
 }

@@ -1,4 +1,4 @@
-// The codecs of types that hold no others: numbers, strings, bytes.
+// The codecs of primitive types: numbers, strings and bytes.
 
 import type { Reader } from './reader.ts'
 import type { ScalarKind } from './schema.ts'
@@ -8,20 +8,20 @@ import type { Writer } from './writer.ts'
 export interface ValueCodec {
   /** The fewest bytes a value takes; bounds array lengths before anything is allocated. */
   readonly bytesMin: number
-  /** Set if the codec only calls these methods of Reader and Writer, so that generated code can call them itself. */
+  /** Set if the codec merely calls these `Reader` and `Writer` methods, so that generated code can call them directly. */
   readonly methods?: { readonly read: string; readonly write: string }
   decode(reader: Reader): unknown
   encode(writer: Writer, value: unknown): void
 }
 
-/** What a codec is compiled for. */
+/** The message version that a codec is compiled for. */
 export interface Version {
   readonly number: number
   /** Whether this version of the message uses compact lengths and tagged fields (KIP-482). */
   readonly flexible: boolean
 }
 
-/** Where null may stand in for a value, the type's own encoding of null is used. */
+/** Whether null is allowed. If so, the type's own null encoding is used. */
 export interface Nullability {
   readonly nullable: boolean
 }
@@ -37,7 +37,7 @@ function fixed(
     bytesMin,
     methods: { read, write },
     decode: (reader) => reader[read](),
-    // The writer checks at run time that the value is what it should be.
+    // The cast is safe because the writer validates the value at run time.
     encode: (writer, value) => writer[write](value as never),
   }
 }
@@ -65,7 +65,7 @@ export const SCALARS: { readonly [K in FixedKind]: ValueCodec } = {
   uuid: fixed(16, 'uuid', 'uuid'),
 }
 
-/** The only negative length is -1, and only where null is allowed. */
+/** Returns false for a length of -1, which means null. Throws for other negative lengths, and for null where it is not allowed. */
 export function checkLength(reader: Reader, length: number, { nullable }: Nullability): boolean {
   if (length >= 0) return true
   if (length !== -1) reader.fail(`length ${length}`)
@@ -98,7 +98,7 @@ export function writeLength(writer: Writer, length: number, flexible: boolean): 
   else writer.int32(length)
 }
 
-/** `bytes` and `records` have one encoding; a list of record batches is written as if it were one piece. */
+/** The codec of both `bytes` and `records`. A list of record batches is encoded as their concatenation. */
 export function bytesCodec({ flexible }: Version, options: Nullability): ValueCodec {
   return {
     bytesMin: flexible ? 1 : 4,

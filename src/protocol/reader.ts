@@ -1,6 +1,5 @@
-// Reads Kafka's primitive types from one message. Every length is checked against the bytes that
-// are left before anything is allocated; whatever does not fit throws ProtocolError and nothing
-// else, but for a message of which only the beginning is here.
+// Reads Kafka's primitive types from one message. Every length is checked against the remaining bytes before anything is allocated.
+// Invalid input throws only `ProtocolError`; a partly received message can also throw `MissingBytes`.
 
 import { MissingBytes, ProtocolError } from './errors.ts'
 import { uuidText } from './uuids.ts'
@@ -9,8 +8,8 @@ import { uuidText } from './uuids.ts'
 export const STRING_BYTES_MAX = 0x7fff
 
 /**
- * Array elements in one message, in all its arrays together. An element can take a single byte on the wire and a hundred in
- * memory, so the size of the frame alone does not bound what decoding it takes.
+ * The limit on the total number of array elements in one message. An element can take one byte on the wire and a hundred in memory,
+ * so the frame size alone does not bound the cost of decoding.
  */
 export const ELEMENTS_MAX = 1_000_000
 
@@ -23,19 +22,19 @@ export const INT64_MAX = 2 ** 63
 const TWO_32 = 2 ** 32
 
 export class Reader {
-  /** The field being read, for messages only. */
+  /** The field being read, used only in error messages. */
   field = ''
   readonly #bytes: Buffer
   #position = 0
   #elementsLeft = ELEMENTS_MAX
   /** Reads stop here: the end of the message, or of the tagged field being read. */
   #end: number
-  /** As `#end`, or where the bytes that are here end, if that is before. */
+  /** The smaller of `#end` and the number of bytes received. */
   #readable: number
 
   /**
-   * `messageBytes`: the size of the message where `bytes` is only its beginning. What would not fit in it is refused as ever;
-   * what would, and is not here, throws MissingBytes.
+   * If `bytes` is only a prefix of the message, `messageBytes` is the full size. A read beyond that size throws `ProtocolError`, and
+   * a read within it but beyond the prefix throws `MissingBytes`.
    */
   constructor(bytes: Uint8Array, messageBytes = bytes.byteLength) {
     this.#bytes = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -124,7 +123,7 @@ export class Reader {
     return value
   }
 
-  /** The nearest safe integer. */
+  /** Reads an int64 and clamps it to the safe integer range. */
   int64Clamped(): number {
     const value = this.#rounded64()
     if (Number.isSafeInteger(value)) return value
@@ -140,7 +139,7 @@ export class Reader {
     const at = this.#take(8)
     const high = this.#int32At(at)
     const low = this.#int32At(at + 4)
-    // V8 boxes the result of floating-point arithmetic, and from then on every value of the fields that it is stored in.
+    // Avoid floating-point arithmetic for small values: V8 boxes its result, and then every value of the fields that store it.
     return high === low >> 31 ? low : high * TWO_32 + (low >>> 0)
   }
 
@@ -158,7 +157,7 @@ export class Reader {
     return this.#bytes.readDoubleBE(this.#take(8))
   }
 
-  /** 32 bits in at most five bytes. */
+  /** Reads an unsigned varint of at most 32 bits (five bytes). */
   unsignedVarint(): number {
     let value = 0
     for (let shift = 0; shift < 35; shift += 7) {
@@ -175,7 +174,10 @@ export class Reader {
     return uuidText(this.#bytes, this.#take(16))
   }
 
-  /** Malformed UTF-8 becomes U+FFFD, as in Kafka. That takes three bytes, and the result must still fit a record or an RPC. */
+  /**
+   * Malformed UTF-8 becomes U+FFFD, as in Kafka. Each replacement takes three bytes, and the result must still fit in a record or an
+   * RPC.
+   */
   string(length: number): string {
     if (length > STRING_BYTES_MAX) this.fail(`string of ${length} bytes`)
     if (length === 0) return ''
@@ -187,7 +189,7 @@ export class Reader {
     return text
   }
 
-  /** Not copied: a view of the message. */
+  /** Returns a view of the message, not a copy. */
   bytes(length: number): Uint8Array {
     return this.#view(length)
   }

@@ -1,4 +1,4 @@
-// Whole requests and responses: headers, sizes, records by reference, and what is refused.
+// Tests of complete requests and responses: headers, sizes, zero-copy records and invalid input.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -17,7 +17,7 @@ function frameOf(chunks: readonly Uint8Array[]): Buffer {
   return bytes.subarray(4)
 }
 
-test('a request comes back with its header and body, in every version', () => {
+test('a request round-trips with its header and body in every version', () => {
   const partition = { index: 3, records: new Uint8Array([1, 2]), restoreAt: -1 }
   const body = { acks: -1, timeoutMs: 30_000, topicData: [{ name: 'events', partitionData: [partition] }] }
   for (let version = 0; version <= 12; version++) {
@@ -30,7 +30,7 @@ test('a request comes back with its header and body, in every version', () => {
   }
 })
 
-test('records travel by reference', () => {
+test('records are passed by reference, not copied', () => {
   const records = new Uint8Array(5000)
   const chunks = encodeResponse(fetch, 16, 1, {
     responses: [
@@ -46,7 +46,7 @@ test('records travel by reference', () => {
   assert.deepEqual(body.responses[0]?.partitions[0]?.records, records)
 })
 
-test('a list of record batches is written one after the other', () => {
+test('a list of record batches is written as their concatenation', () => {
   const batches = [new Uint8Array(2000).fill(1), new Uint8Array(10).fill(2)]
   const partition = { partitionIndex: 0, errorCode: 0, highWatermark: 9, abortedTransactions: [] }
   for (const version of [11, 12]) {
@@ -68,7 +68,7 @@ test('the ApiVersions response never has a flexible header', () => {
   assert.equal(frameOf(encodeResponse(metadata, 9, 5, { brokers: [], topics: [] }))[4], 0)
 })
 
-test('headers have the bytes that Kafka gives them', () => {
+test('headers are encoded exactly as Kafka encodes them', () => {
   const headerOf = (apiKey: number, apiVersion: number, clientId: string | null): string => {
     const writer = new Writer()
     encodeRequestHeader(writer, { apiKey, apiVersion, correlationId: 77, clientId })
@@ -80,7 +80,7 @@ test('headers have the bytes that Kafka gives them', () => {
   assert.equal(headerOf(17, 1, ''), '0011' + '0001' + '0000004d' + '0000')
 })
 
-test('a request header of an unknown version can be read, of an unknown API not', () => {
+test('a request header can be decoded for an unknown version, but not for an unknown API', () => {
   const writer = new Writer()
   encodeRequestHeader(writer, { apiKey: 18, apiVersion: 99, correlationId: 4, clientId: null })
   const { header } = decodeRequestHeader(Buffer.concat(writer.finish()))
@@ -126,13 +126,13 @@ test('the number of array elements is bounded, since they cost more memory than 
   assert.throws(() => metadata.request.decode(request(1_000_001), 9), ProtocolError)
 })
 
-test('lengths are checked against what is left', () => {
+test('lengths are checked against the remaining bytes', () => {
   for (const hex of ['7fffffff', '80000000', 'fffffffe', '00000002', '000000010005']) {
     assert.throws(() => metadata.request.decode(Buffer.from(hex, 'hex'), 1), ProtocolError, hex)
   }
 })
 
-test('bytes after a request are left unread, as Kafka does: a librdkafka sends some', () => {
+test('trailing bytes after a request are ignored, as in Kafka, because librdkafka sends some', () => {
   const chunks = encodeRequest(metadata, 13, { correlationId: 1, clientId: 'c' }, { topics: null })
   const { body } = decodeRequestHeader(frameOf(chunks))
   const decoded = decodeRequest(metadata, 13, Buffer.concat([body, Buffer.alloc(3)]))

@@ -1,5 +1,4 @@
-// Whole requests and responses, from and to the frames that travel: an int32 size, a header, a
-// body.
+// Encodes and decodes complete request and response frames: an int32 size, a header and a body.
 
 import { decodeResponseHeader, encodeRequestHeader, encodeResponseHeader } from './headers.ts'
 import type { MessageFormat } from './message.ts'
@@ -64,7 +63,7 @@ export function decodeRequest<Request, Input>(
   return api.request.decodePrefix(body, version)
 }
 
-/** The size is known only at the end, so its four bytes are claimed first and filled in last. */
+/** Reserves four bytes for the frame size, which `endFrame` fills in once it is known. */
 function beginFrame(bufferBytes?: number): Writer {
   const writer = new Writer(bufferBytes)
   writer.int32(0)

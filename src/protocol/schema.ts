@@ -39,7 +39,7 @@ export interface NullableNode {
 }
 
 declare const shape: unique symbol
-/** Exists only for the types. It has a name so that the declarations of exported schemas can refer to it. */
+/** A phantom type that carries a schema's value types. It is named so that the declarations of exported schemas can refer to it. */
 export interface Shaped<Out, In> {
   readonly [shape]?: readonly [Out, In]
 }
@@ -49,23 +49,26 @@ export type Out<T> = T extends { readonly [shape]?: readonly [infer O, unknown] 
 export type In<T> = T extends { readonly [shape]?: readonly [unknown, infer I] } ? I : never
 
 export interface FieldOptions<Value = unknown> {
-  /** First version that has the field; all that the enclosing struct has, when absent. */
+  /** The first version that has the field. Defaults to the first version of the enclosing struct. */
   readonly since?: number
   /** Last version that has the field. */
   readonly until?: number
-  /** First version in which a `nullable` field may be null; all, when absent. */
+  /** The first version in which a `nullable` field may be null. Defaults to all versions. */
   readonly nullableSince?: number
   /** Last version in which a `nullable` field may be null. */
   readonly nullableUntil?: number
-  /** Value in versions without the field, and when a writer leaves it out. Otherwise 0, '', false, empty, zero UUID. */
+  /** The value in versions without the field, and when a writer omits it. If unset, it is 0, '', false, empty or the zero UUID. */
   readonly default?: Value
   /** A non-default value is dropped silently in versions without the field, instead of being refused. */
   readonly ignorable?: boolean
-  /** Number of a tagged field: written only when it differs from the default. */
+  /** The tag of a tagged field, which is written only if it differs from its default. */
   readonly tag?: number
-  /** First version in which the field is tagged; all, when absent. */
+  /** The first version in which the field is tagged. Defaults to all versions. */
   readonly taggedSince?: number
-  /** Kafka's classes write a tagged nullable struct or array also when it is null, as the byte 0. They read an empty one back as null. */
+  /**
+   * Mimics Kafka's classes, which write a tagged nullable struct or array even when it is null, as the byte 0, and read an empty one
+   * as null.
+   */
   readonly writesNull?: boolean
 }
 
@@ -104,13 +107,16 @@ export const bool: Type<boolean> = { kind: 'bool' }
 export const int8: Type<number> = { kind: 'int8' }
 export const int16: Type<number> = { kind: 'int16' }
 export const int32: Type<number> = { kind: 'int32' }
-/** A safe integer; anything beyond ±2⁵³ makes the whole message invalid. For what only Chronik writes, and for a message about one id. */
+/**
+ * An int64 that must be a safe integer; a value beyond ±2⁵³ invalidates the whole message. Use it for data that only Chronik writes,
+ * and for messages about a single id.
+ */
 export const int64: Type<number> = { kind: 'int64' }
 /** A safe integer, or `INT64_MAX` for Kafka's `Long.MAX_VALUE`. */
 export const int64OrMax: Type<number> = { kind: 'int64OrMax' }
-/** A safe integer; a value beyond is read as the nearest one. For offsets, times and sizes from another system. */
+/** An int64 that is clamped to the safe integer range when read. Use it for offsets, times and sizes from another system. */
 export const int64Clamped: Type<number> = { kind: 'int64Clamped' }
-/** A bigint beyond the safe integers, else a number. For ids from another system that must stay distinct. */
+/** An int64 that is read as a bigint if it is not a safe integer. Use it for ids from another system that must stay distinct. */
 export const int64Exact: Type<number | bigint> = { kind: 'int64Exact' }
 export const uint16: Type<number> = { kind: 'uint16' }
 export const uint32: Type<number> = { kind: 'uint32' }
@@ -120,7 +126,7 @@ export const uuid: Type<string> = { kind: 'uuid' }
 export const string: Type<string> = { kind: 'string' }
 /** Read as a view of the message, not a copy. */
 export const bytes: Type<Uint8Array> = { kind: 'bytes' }
-/** Record batches: read as a view of the message, written by reference unless small. A list is written in a row. */
+/** Record batches. They are read as a view of the message and written by reference unless small. A list is concatenated. */
 export const records: Type<Uint8Array, Uint8Array | readonly Uint8Array[]> = { kind: 'records' }
 
 export const ZERO_UUID = 'AAAAAAAAAAAAAAAAAAAAAA'

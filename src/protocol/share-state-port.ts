@@ -1,5 +1,6 @@
-// How the group coordinator reaches the state of share partitions, which the share coordinator (`src/share`) keeps. It stands for
-// Kafka's InitializeShareGroupState, ReadShareGroupStateSummary and DeleteShareGroupState, which Chronik does not offer to clients.
+// The interface through which the group coordinator accesses share partition state, which the share coordinator (`src/share`) owns.
+// It replaces Kafka's InitializeShareGroupState, ReadShareGroupStateSummary and DeleteShareGroupState, which Chronik does not offer
+// to clients.
 
 import type { ErrorCode } from './error-codes.ts'
 
@@ -11,21 +12,21 @@ export interface ShareTopicPartition {
 /** A start offset that is not chosen yet: the partition's leader chooses it by `share.auto.offset.reset` at the first fetch. */
 export const UNSET_START_OFFSET = -1
 
-/** Each of the group's share partitions repeats the id in memory, in records and in RPCs. */
+/** The id is limited because every share partition of the group repeats it in memory, in records and in RPCs. */
 const GROUP_ID_BYTES_MAX = 1_000
 
-/** Why no share group can have this id; undefined if one can. */
+/** Returns an error message if the id is not valid for a share group. */
 export function shareGroupIdProblem(groupId: string): string | undefined {
   if (Buffer.byteLength(groupId) <= GROUP_ID_BYTES_MAX) return undefined
   return `The id of a share group can have at most ${GROUP_ID_BYTES_MAX} bytes.`
 }
 
 /**
- * A partition with the state that `summarize` found. A change applies only to that state, because state epochs start again when a group
- * is deleted and created again, and so can't fence a late call for the earlier group.
+ * A partition with the state that `summarize` observed. A change applies only to that state, because state epochs restart when a
+ * group is deleted and recreated, and so cannot fence a late call for the earlier group.
  */
 export interface ObservedSharePartition extends ShareTopicPartition {
-  /** When the state was initialized; -1 where there was none. */
+  /** When the state was initialized, or -1 if the partition had no state. */
   readonly createTimestamp: number
 }
 
@@ -39,20 +40,23 @@ export interface ShareStateSummary extends ShareStateResult, ObservedSharePartit
   readonly startOffset: number
   readonly leaderEpoch: number
   readonly stateEpoch: number
-  /** Offsets at or above the start offset that are done; lag = end offset - start offset - this. -1: not known. */
+  /**
+   * The number of offsets at or above the start offset whose delivery is complete, or -1 if unknown. Lag = end offset - start offset
+   * - this.
+   */
   readonly deliveryCompleteCount: number
 }
 
 /**
- * Works from any node. Each call resolves, once its effect is committed, with one result for each partition in the order given, and
- * never rejects. It retries for some seconds while coordinators move, and creates `__share_group_state` where that is missing. After
- * COORDINATOR_NOT_AVAILABLE the outcome is unknown, and the call may be repeated.
+ * Callable from any node. Each call resolves once its effect is committed, with one result per partition in request order, and never
+ * rejects. It retries for a few seconds while coordinators move, and creates `__share_group_state` if necessary. After
+ * COORDINATOR_NOT_AVAILABLE the outcome is unknown, and the call may be retried.
  */
 export interface ShareStatePort {
   /**
-   * Replaces the state with an empty one at `startOffset`, and fences the partition's leader, which loads the new state. FENCED_STATE_EPOCH
-   * where the stored state epoch is higher, or the state is not the observed one. A repeated call with the stored state epoch changes
-   * nothing. `stateEpoch` is the group epoch, which must be raised for each reset of offsets.
+   * Replaces the state with an empty one at `startOffset`, and fences the partition's leader, which then loads the new state. Fails
+   * with FENCED_STATE_EPOCH if the stored state epoch is higher or the state is not the observed one. A retry with the stored state
+   * epoch changes nothing. `stateEpoch` is the group epoch, which must be bumped for each offset reset.
    */
   initialize(
     groupId: string,
@@ -61,7 +65,7 @@ export interface ShareStatePort {
   ): Promise<ShareStateResult[]>
   summarize(groupId: string, partitions: readonly ShareTopicPartition[]): Promise<ShareStateSummary[]>
   /**
-   * Succeeds where there is no state, too. FENCED_STATE_EPOCH as for `initialize`. The state of deleted topics is removed
+   * Also succeeds if there is no state. Fails with FENCED_STATE_EPOCH like `initialize`. The state of deleted topics is removed
    * without this call.
    */
   delete(

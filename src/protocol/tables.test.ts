@@ -20,13 +20,13 @@ test('error codes are unique and dense', () => {
   assert.equal(isRetriable(1), false)
 })
 
-test('API keys lead to names', () => {
+test('API keys map to their names', () => {
   assert.deepEqual(apiInfo(0), { key: 0, flexibleSince: 9, name: 'Produce' })
   assert.equal(apiInfo(4), undefined)
   assert.equal(apiInfo(-1), undefined)
 })
 
-test('every API that we have the messages of is found by its name and its key', () => {
+test('every API with a schema can be looked up by name and by key', () => {
   for (const [name, api] of Object.entries(APIS)) {
     assert.equal(api.name, name)
     assert.equal(apiByKey(api.key), api)

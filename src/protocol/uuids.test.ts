@@ -1,13 +1,13 @@
-// What is kept of UUIDs must never be another one's.
+// Checks that the UUID cache never returns the conversion of a different UUID.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { uuidBytes, uuidText } from './uuids.ts'
 
-test('both forms are those that Buffer gives, however many there are and whatever was seen before', () => {
+test("text and bytes match Buffer's conversion, whatever the cache holds", () => {
   const all = Array.from({ length: 5000 }, (_, i) => {
     const bytes = Buffer.alloc(17, i % 7)
-    // Many that end alike, and so have one place.
+    // These UUIDs share their last bytes, so they collide in one cache slot.
     bytes.writeUInt32BE(i, 1)
     bytes.writeUInt16BE(i % 900, 15)
     return bytes
@@ -21,7 +21,7 @@ test('both forms are those that Buffer gives, however many there are and whateve
   }
 })
 
-test('the bytes that a text was read from may change', () => {
+test('the source bytes may be modified after a UUID was read', () => {
   const bytes = Buffer.alloc(16, 3)
   const before = uuidText(bytes, 0)
   bytes[0] = 4
@@ -29,7 +29,7 @@ test('the bytes that a text was read from may change', () => {
   assert.equal(uuidText(Buffer.alloc(16, 3), 0), before)
 })
 
-test('other text is no UUID', () => {
+test('malformed text is not accepted as a UUID', () => {
   for (const text of ['', 'a'.repeat(21), 'a'.repeat(23), `${'a'.repeat(21)}+`, `${'a'.repeat(21)}=`])
     assert.equal(uuidBytes(text), undefined, text)
 })

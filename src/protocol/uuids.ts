@@ -1,6 +1,6 @@
-// UUIDs are 16 bytes on the wire and text in here: 22 characters of URL-safe base64, as Kafka prints them. Nearly all of them are
-// ids of topics, the same few with every request and answer, so those that were seen last are not converted again. They are the
-// same string then, too, which a map finds sooner than an equal one. Nothing else tells what is kept.
+// Converts UUIDs between 16 bytes on the wire and Kafka's text form, 22 characters of URL-safe base64. Nearly all are the same few
+// topic ids, so recent conversions are cached. A cache hit also returns the identical string, which speeds up map lookups. The cache
+// has no other observable effect.
 
 const UUID_TEXT = /^[A-Za-z0-9_-]{22}$/
 const KEPT_MAX = 1024
@@ -11,7 +11,7 @@ interface Kept {
 }
 
 class Converted {
-  /** By the last ten bits, which are random in a random UUID. */
+  /** Indexed by the UUID's last ten bits, which are random. */
   readonly #byBytes: (Kept | undefined)[] = Array.from({ length: KEPT_MAX })
   readonly #byText = new Map<string, Buffer>()
 
@@ -38,12 +38,12 @@ class Converted {
 
 const converted = new Converted()
 
-/** The UUID at `at`. */
+/** Returns the text form of the 16-byte UUID at offset `at`. */
 export function uuidText(bytes: Buffer, at: number): string {
   return converted.text(bytes, at)
 }
 
-/** Undefined for text that is no UUID. The bytes must not be changed. */
+/** Returns undefined if the text is not a UUID. The returned buffer is shared and must not be modified. */
 export function uuidBytes(text: string): Buffer | undefined {
   return converted.bytes(text)
 }

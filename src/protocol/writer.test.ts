@@ -47,7 +47,7 @@ function readEverything(reader: Reader): void {
   assert.equal(reader.remaining, 0)
 }
 
-test('what is written comes back, wherever the buffer is replaced', () => {
+test('written values round-trip wherever the buffer is replaced', () => {
   for (let initialBytes = 1; initialBytes < 400; initialBytes++) {
     const writer = new Writer(initialBytes)
     writeEverything(writer)

@@ -9,19 +9,19 @@ import { uuidBytes } from './uuids.ts'
 const TWO_32 = 2 ** 32
 /** Byte fields below this are copied: a separate chunk would cost more than the copy. */
 const REFERENCE_BYTES_MIN = 1024
-/** Byte fields below this are copied if the buffer has space: a socket would copy them together anyway. */
+/** Byte fields below this size are copied if the buffer has space, because the socket would coalesce them anyway. */
 export const INLINE_BYTES_MAX = 4096
 /** Strings up to this length are tried as ASCII first, which avoids a call out of JavaScript. */
 const SHORT_STRING_MAX = 64
 
 export class Writer {
-  /** The field being written, for messages only. */
+  /** The field being written, used only in error messages. */
   field = ''
-  /** Mostly there is one in the end, and an empty array that grows takes room for 17. */
+  /** Allocated lazily, because there is usually one chunk and pushing onto an empty array allocates capacity for 17. */
   #chunks: Uint8Array[] | undefined
   #chunkedBytes = 0
   #buffer: Buffer
-  /** What of `#buffer` is not yet in `#chunks`: from here to `#position`. */
+  /** The bytes of `#buffer` from here to `#position` are not yet in `#chunks`. */
   #start = 0
   #position = 0
 
@@ -34,7 +34,7 @@ export class Writer {
     return this.#chunkedBytes + this.#position - this.#start
   }
 
-  /** What was written, in order. The writer is not to be used afterwards. */
+  /** Returns the written chunks in order. The writer must not be used afterwards. */
   finish(): Uint8Array[] {
     this.#seal()
     return this.#chunks ?? []
@@ -116,7 +116,7 @@ export class Writer {
     this.#buffer.set(bytes, at)
   }
 
-  /** Length and text; the length is a varint plus one when `compact`, an int16 otherwise. */
+  /** Writes a length-prefixed string. The prefix is a varint of the length plus one if `compact`, and an int16 otherwise. */
   string(value: string, compact: boolean): void {
     if (typeof value !== 'string') this.fail(`${String(value)} is not a string`)
     if (value.length <= SHORT_STRING_MAX && this.#shortAscii(value, compact)) return
@@ -137,19 +137,19 @@ export class Writer {
     this.#buffer.set(value, at)
   }
 
-  /** Puts `value` itself into the output. */
+  /** Appends `value` to the output by reference, without copying. */
   reference(value: Uint8Array): void {
     if (value.byteLength === 0) return
     this.#seal()
     this.#add(value)
   }
 
-  /** Writes a short string if it is ASCII (and so has as many bytes as characters); otherwise takes it back. */
+  /** The fast path for short ASCII strings. On a non-ASCII character, rewinds and returns false. */
   #shortAscii(value: string, compact: boolean): boolean {
     const length = value.length
     const start = this.#room((compact ? 1 : 2) + length)
     let at = start
-    // The compact length of a short string is a single byte; so is what the int16 holds.
+    // A short string's length fits in one byte, both as a compact varint and as the low byte of the int16.
     if (!compact) this.#buffer[at++] = 0
     this.#buffer[at++] = compact ? length + 1 : length
     for (let i = 0; i < length; i++) {
@@ -183,7 +183,7 @@ export class Writer {
     buffer[at + 3] = value
   }
 
-  /** Claims `size` bytes and returns where they begin. May replace `#buffer`, so it is called before that is read. */
+  /** Reserves `size` bytes and returns their offset. This may replace `#buffer`, so call it before reading that field. */
   #room(size: number): number {
     if (this.#position + size > this.#buffer.length) {
       this.#seal()

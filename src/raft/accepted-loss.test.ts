@@ -1,4 +1,4 @@
-// Law R5, where an operator accepts loss (decision 0023): who is taken for whole, and what a group makes of it.
+// Tests of accepting data loss (law R5, decision 0023): which suspects are declared healed, and how the group then recovers.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -22,23 +22,23 @@ const whole = (end: number): ReplicaState => ({
 })
 const lost = (end = 0): ReplicaState => ({ ...whole(end), suspect: true })
 
-/** All of it durable. */
+/** The stored state of a log that is fully durable. */
 const stored = ({ end }: Pick<Single['raft'], 'end'>, tombstonesRemovedBelow = 0): StoredShape => ({
   durable: end,
   tombstonesRemovedBelow: asOffset(tombstonesRemovedBelow),
 })
 
-/** By node, from 1 on. */
+/** Runs `judgeLoss` on the states of nodes 1, 2, 3 and so on. */
 const judge = (...states: (ReplicaState | undefined)[]) =>
   judgeLoss(new Map(states.map((state, i) => [asNodeId(i + 1), state])))
 
-/** Who is taken for whole. */
+/** Returns the nodes that `judgeLoss` chooses to clear. */
 function cleared(...states: (ReplicaState | undefined)[]): readonly number[] {
   const verdict = judge(...states)
   return verdict.kind === 'lost' ? verdict.clear : []
 }
 
-test('so many suspects are taken for whole that a majority votes, and none more: the longest, then the first', () => {
+test('only as many suspects are cleared as a majority needs: the longest logs first, then in voter order', () => {
   assert.deepEqual(cleared(whole(9), lost(), lost()), [2])
   assert.deepEqual(cleared(lost(), whole(9), lost(3)), [3])
   assert.deepEqual(cleared(lost(), lost(1), lost(2)), [3, 2])
@@ -47,7 +47,7 @@ test('so many suspects are taken for whole that a majority votes, and none more:
   assert.deepEqual(cleared(lost()), [1])
 })
 
-test('R10: a log that was begun anew and is not complete counts as empty, and is given up first where it might lead', () => {
+test('R10: an incomplete log after a reset counts as empty, and is discarded first if it could lead', () => {
   const [torso, longer] = [new Single({ end: 6 }), new Single({ end: 4 })]
   const said = lossStateOf(torso.raft, stored(torso.raft, 7))
   const all = lossStateOf(longer.raft, stored(longer.raft))
@@ -55,7 +55,7 @@ test('R10: a log that was begun anew and is not complete counts as empty, and is
   assert.deepEqual(cleared(said, { ...all, suspect: true }, lost()), [1])
 })
 
-test('in a new era, above all terms that are known', () => {
+test('loss is accepted in a new era, above all known terms', () => {
   const verdict = judge(whole(9), { ...lost(), term: term(1_000_001) }, lost())
   assert.equal(verdict.kind === 'lost' && verdict.term, 2_000_000)
   assert.equal(nextEra(term(0)), 1_000_000)
@@ -63,7 +63,7 @@ test('in a new era, above all terms that are known', () => {
   assert.equal(nextEra(term(1_000_000)), 2_000_000)
 })
 
-test('nothing is accepted with a leader, with a majority that is whole, or while a voter is silent', () => {
+test('no loss is accepted while there is a leader, a healthy majority or an unresponsive voter', () => {
   assert.deepEqual(judge(whole(9), lost(), { ...lost(), led: true }), { kind: 'led' })
   assert.deepEqual(judge(whole(9), lost(), whole(2)), { kind: 'electable' })
   assert.deepEqual(judge(whole(9), whole(9), undefined), { kind: 'electable' })
@@ -71,7 +71,7 @@ test('nothing is accepted with a leader, with a majority that is whole, or while
   assert.deepEqual(judge(lost(), lost(), undefined), { kind: 'unheard', nodes: [3], enough: false })
 })
 
-test('a suspect with a leader, or beyond the term, is told nothing; nor is one that is whole', () => {
+test('no events go to a healthy replica, or to a suspect that has a leader or has reached the term', () => {
   const say = (core: Single['raft'], above: number) =>
     eventsOfLoss(core, stored(core), { term: term(above), nowMs: 0 }).length
   const suspect = new Single({ suspect: true })
@@ -81,13 +81,13 @@ test('a suspect with a leader, or beyond the term, is told nothing; nor is one t
   assert.equal(say(suspect.raft, 2), 0)
 })
 
-test('a suspect whose log is not durable yet is told nothing: less than was asked for may be left of it', () => {
+test('no events go to a suspect whose log is not yet durable, because a crash could shorten it', () => {
   const { raft } = new Single({ suspect: true, end: 6 })
   const shape = { ...stored(raft, 6), durable: at(1, 5) }
   assert.deepEqual(eventsOfLoss(raft, shape, { term: term(2), nowMs: 0 }), [])
 })
 
-test('R10: a log that lacks what came after removed tombstones goes first, while it is a suspect', () => {
+test('R10: a suspect first discards a log that ends below its removed tombstones', () => {
   const torso = new Single({ suspect: true, end: 6 })
   const shape = stored(torso.raft, 7)
   assert.deepEqual(lossStateOf(torso.raft, shape).end, at(1, 0))
@@ -95,7 +95,7 @@ test('R10: a log that lacks what came after removed tombstones goes first, while
   assert.deepEqual([torso.raft.suspect, torso.raft.end, torso.raft.term], [true, at(1, 0), 2])
 })
 
-test('the replica that is whole leads, keeps all it has, and heals the others', () => {
+test('the healthy replica becomes leader, keeps its whole log and heals the others', () => {
   const cluster = ledByFirst(new Cluster({ voters: 3 }))
   cluster.append(1, 3)
   cluster.settle()
@@ -124,7 +124,7 @@ test('the replica that is whole leads, keeps all it has, and heals the others', 
   )
 })
 
-test(`${SEEDS} random schedules in which most replicas may be lost: no epoch has two histories, and nothing goes that is left`, () => {
+test(`${SEEDS} random schedules with majority loss: no epoch has two histories, and surviving records are kept`, () => {
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     try {
       runSchedule({ seed, steps: 800, losses: true })

@@ -1,6 +1,6 @@
-// Which suspect replicas are taken for whole where an operator accepts that what they forgot is lost (law R5, decision 0023): so many
-// that a majority can vote again, and none more. Then every election takes the votes of all of them, the replicas that are whole
-// among them, and whoever holds most of what is left wins. The other suspects are healed by that leader, as ever.
+// Chooses the suspect replicas to declare healed when an operator accepts data loss (law R5, decision 0023): just enough for a
+// majority to vote again. An election then needs the votes of all of them and of the healthy replicas, so the longest surviving log
+// wins. That leader heals the remaining suspects as usual.
 
 import type { LeaderEpoch, NodeId, Offset } from '../base/brand.ts'
 import { nextEra } from '../base/era.ts'
@@ -10,37 +10,37 @@ import type { RaftEvent } from './events.ts'
 import type { BatchRef } from './messages.ts'
 import type { Raft } from './raft.ts'
 
-/** What a replica says of itself. */
+/** The state that a replica reports when an operator wants to accept data loss. */
 export interface ReplicaState {
   readonly term: LeaderEpoch
   readonly suspect: boolean
-  /** It knows a leader, perhaps itself. */
+  /** The replica knows a leader, possibly itself. */
   readonly led: boolean
-  /** Of what is of use. */
+  /** The end of the usable part of the log. A log with `torso` set counts as empty. */
   readonly end: Position
   /**
-   * Law R10: it was fetching a log whose tombstones are gone, and has not got what came after them. That is of no use to others: they
-   * would have to begin theirs anew for it.
+   * The log was reset and has not yet caught up past the removed tombstones (law R10). Such a partial log is useless to other
+   * replicas, which would have to reset their own logs to follow it.
    */
   readonly torso: boolean
 }
 
 export type Verdict =
-  /** These suspects are to be taken for whole, in that term. */
+  /** Loss must be accepted: the replicas in `clear` are declared healed in `term`. */
   | { readonly kind: 'lost'; readonly clear: readonly NodeId[]; readonly term: LeaderEpoch }
-  /** There is a leader: nothing is lost that it does not make good. */
+  /** The group has a leader, which will heal the suspects without loss. */
   | { readonly kind: 'led' }
-  /** Enough replicas are whole: they elect a leader by themselves. */
+  /** A majority is healthy and can elect a leader without help. */
   | { readonly kind: 'electable' }
   /**
-   * Each of these may hold more than all others, and votes that nobody else remembers. `enough`: with them a majority may be
-   * whole, so that nothing need be lost.
+   * These voters did not respond. Each may hold the longest log, or votes that no other replica remembers. `enough` is true if they
+   * could complete a healthy majority, so that nothing need be lost.
    */
   | { readonly kind: 'unheard'; readonly nodes: readonly NodeId[]; readonly enough: boolean }
 
 type Core = Pick<Raft, 'self' | 'term' | 'suspect' | 'leader' | 'end' | 'logStart' | 'floor'>
 
-/** Of the replica's log. */
+/** The storage state of a replica's log that is relevant to accepting loss. */
 export interface StoredShape {
   readonly durable: Position
   readonly tombstonesRemovedBelow: Offset
@@ -53,15 +53,18 @@ export function lossStateOf(core: Core, stored: StoredShape): ReplicaState {
   return { term, suspect, led: leader !== undefined, end: left, torso }
 }
 
-/** A replica below its floor would refuse its vote to every log that is left. A suspect's floor goes when its loss is accepted. */
+/**
+ * Whether the log is incomplete after a reset. That includes a healthy replica below its floor, which would refuse to vote for any
+ * surviving log. A suspect's floor is ignored, because accepting its loss clears the floor.
+ */
 function isTorso({ end, floor, suspect }: Core, { tombstonesRemovedBelow }: StoredShape): boolean {
   if (end.offset < tombstonesRemovedBelow) return true
   return !suspect && floor !== undefined && comparePositions(end, floor) < 0
 }
 
 /**
- * What the replica is to be told; nothing: it must not be taken for whole (any more). A torso goes first, and leaves a suspect: then
- * loss has to be accepted once more.
+ * Returns the events that make a replica accept the loss, or none if it does not (or no longer) qualify. An incomplete log is
+ * discarded instead, which leaves a suspect, so the loss must then be accepted again.
  */
 export function eventsOfLoss(
   core: Core,
@@ -73,7 +76,7 @@ export function eventsOfLoss(
   }: { readonly term: LeaderEpoch; readonly voters?: VoterSet | undefined; readonly nowMs: number },
 ): readonly RaftEvent<BatchRef>[] {
   if (core.leader !== undefined || core.term >= term) return []
-  // A torso it could still become.
+  // The log is not yet durable, so a crash could still leave it incomplete.
   if (comparePositions(stored.durable, core.end) < 0) return []
   if (!isTorso(core, stored)) {
     if (voters !== undefined) return [{ kind: 'accept-loss', term, voters, nowMs }]
@@ -83,7 +86,10 @@ export function eventsOfLoss(
   return [{ kind: 'message', from: core.self, message, nowMs }, { kind: 'distrust' }]
 }
 
-/** Of all voters of one group; undefined: it could not be asked. */
+/**
+ * Decides whether loss must be accepted, from the states of all voters of a group. An undefined state means that the voter did not
+ * respond.
+ */
 export function judgeLoss(voters: ReadonlyMap<NodeId, ReplicaState | undefined>): Verdict {
   const unheard: NodeId[] = []
   const heard: (readonly [NodeId, ReplicaState])[] = []
@@ -101,7 +107,7 @@ export function judgeLoss(voters: ReadonlyMap<NodeId, ReplicaState | undefined>)
   }
   const highest = heard.reduce((most, [, { term }]) => (term > most ? term : most), heard[0]![1].term)
   const term = nextEra(highest)
-  // One that is whole might lead.
+  // Discard the incomplete logs of non-suspects first, because such a replica could be elected.
   const torsos = heard.filter(([, { suspect, torso }]) => !suspect && torso)
   if (torsos.length > 0) return { kind: 'lost', clear: torsos.map(([node]) => node), term }
   const longestFirst = suspects.toSorted(([, { end }], [, other]) => comparePositions(other.end, end))

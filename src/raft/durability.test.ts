@@ -1,4 +1,4 @@
-// What may be promised, by what is durable (law R2).
+// Tests that a replica promises only what is durable (law R2).
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
@@ -12,13 +12,13 @@ const hardState = { term: term(3), votedFor: asNodeId(1), suspect: false }
 
 const durability = (log = at(2, 10)): Durability => new Durability({ log, logStart: asOffset(0), hardState })
 
-test('what is acknowledged is durable and verified, both', () => {
+test('an acknowledged position is both durable and verified', () => {
   assert.deepEqual(durability().acknowledgeable(term(3), at(2, 4)), at(2, 4))
   assert.deepEqual(durability().acknowledgeable(term(3), at(3, 4)), at(2, 10))
   assert.equal(durability().acknowledgeable(term(4), at(2, 4)), undefined)
 })
 
-test('a cut takes back what lies above it and the cut itself, and nothing that lies below', () => {
+test('a truncation invalidates a durable position at or above it, but not one below', () => {
   const cases: readonly (readonly [Position, Position])[] = [
     [at(2, 11), at(2, 10)],
     [at(2, 10), NOTHING],
@@ -32,7 +32,7 @@ test('a cut takes back what lies above it and the cut itself, and nothing that l
   }
 })
 
-test('of a log that another one replaces nothing counts, until storage says so', () => {
+test('nothing of a replaced log counts as durable until storage reports again', () => {
   const state = durability()
   state.replaced()
   assert.deepEqual(state.log, NOTHING)
@@ -40,7 +40,7 @@ test('of a log that another one replaces nothing counts, until storage says so',
   assert.deepEqual(state.log, at(3, 20))
 })
 
-test('a vote is that of its term, for its candidate', () => {
+test('a durable vote counts only for its own term and candidate', () => {
   const state = durability()
   assert.equal(state.hasVoted(term(3), asNodeId(1)), true)
   assert.equal(state.hasVoted(term(3), asNodeId(2)), false)

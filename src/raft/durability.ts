@@ -1,5 +1,5 @@
-// Law R2 as a type: a promise can only be made here, by showing that what it promises is durable. The rest of the core
-// passes `Promised` messages on, and can't make one.
+// Enforces law R2 (persist before send) with types. Votes and acknowledgements can be created only here, after a check that what they
+// promise is durable. The rest of the core can pass `Promised` messages on but cannot construct them.
 
 import { asOffset, type LeaderEpoch, type NodeId, type Offset } from '../base/brand.ts'
 import { NO_EPOCH } from '../base/epoch-table.ts'
@@ -21,10 +21,10 @@ export interface HardState {
   readonly floor?: Position
 }
 
-/** Nothing at all: before the first epoch of a log that starts at 0. */
+/** The position before all entries: offset 0, before the first epoch. */
 export const NOTHING: Position = { epoch: NO_EPOCH, offset: asOffset(0) }
 
-/** What of this replica is durable, as its storage last said. */
+/** Tracks the replica's durable state, as last reported by storage. */
 export class Durability {
   #log: Position
   #logStart: Offset
@@ -53,17 +53,17 @@ export class Durability {
     this.#hardState = hardState
   }
 
-  /** The log, as it is now, holds the position. */
+  /** Records the durable log position. The current log must hold it. */
   logReached(position: Position): void {
     this.#log = position
   }
 
-  /** Until storage says otherwise nothing above the cut counts, and the cut itself does not. */
+  /** Records a truncation. A durable position at or above it is void until storage reports a new one. */
   cut(to: Position): void {
     if (comparePositions(this.#log, to) >= 0) this.#log = NOTHING
   }
 
-  /** Another log takes the place of this one. */
+  /** Records that an install replaced the log, so none of it is durable yet. */
   replaced(): void {
     this.#log = NOTHING
   }
@@ -76,7 +76,7 @@ export class Durability {
     return this.#hardState.term >= term
   }
 
-  /** The part of what was verified that may be acknowledged in the term; undefined while the term itself is not durable. */
+  /** Returns the durable part of the verified prefix, which may be acknowledged. Undefined while the term itself is not durable. */
   acknowledgeable(term: LeaderEpoch, verified: Position): Position | undefined {
     if (!this.hasTerm(term)) return undefined
     return comparePositions(this.#log, verified) < 0 ? this.#log : verified

@@ -1,4 +1,4 @@
-// When a replica without a leader tries for an election.
+// Tests of when a leaderless replica starts an election.
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
@@ -18,7 +18,7 @@ const timerOf = (voter: number, first?: { readonly up: ReadonlySet<number> }): E
     isExpected: (other) => first?.up.has(other) ?? true,
   })
 
-test('the more elections got nowhere, the longer until the next, within bounds', () => {
+test('the retry delay grows with each failed election, up to a limit', () => {
   const timer = timerOf(1)
   const next = (): number => {
     timer.again(0)
@@ -32,7 +32,7 @@ test('the more elections got nowhere, the longer until the next, within bounds',
   assert.equal(next(), 1, 'there was one until now')
 })
 
-test('the rank of a leader that was lost is not waited for, until there is another leader', () => {
+test('a lost leader is skipped in the election order until there is a new leader', () => {
   const timer = timerOf(3)
   timer.leaderLost(asNodeId(1), 0)
   assert.equal(timer.deadlineMs, rankStepMs)
@@ -41,7 +41,7 @@ test('the rank of a leader that was lost is not waited for, until there is anoth
   assert.equal(timer.deadlineMs, 2 * rankStepMs)
 })
 
-test('a turn is counted from the loss of the leader; without one, what is due earlier stays', () => {
+test('the timeout counts from the loss of the leader; otherwise an earlier deadline is kept', () => {
   const timer = timerOf(2)
   timer.expectClaim(0)
   timer.wait(claimMs - 1)
@@ -50,7 +50,7 @@ test('a turn is counted from the loss of the leader; without one, what is due ea
   assert.equal(timer.deadlineMs, claimMs - 1 + rankStepMs)
 })
 
-test('once a group has had a leader, an attempt waits its short turn, whoever goes meanwhile', () => {
+test('once a group has had a leader, the short rank delay applies, whichever peers go down', () => {
   const timer = timerOf(2)
   timer.again(0)
   assert.equal(timer.deadlineMs, retryMs + rankStepMs)
@@ -59,13 +59,13 @@ test('once a group has had a leader, an attempt waits its short turn, whoever go
   assert.equal(timer.deadlineMs, 2 * retryMs + rankStepMs)
 })
 
-test('who is no voter comes after all of them', () => {
+test('a non-voter ranks after all voters', () => {
   const timer = timerOf(9)
   timer.wait(0)
   assert.equal(timer.deadlineMs, voters.length * rankStepMs)
 })
 
-test('in a new group those who come first are waited for while they are up, counted from the beginning', () => {
+test('in a new group, a voter waits for preferred voters that are up, counting from its start', () => {
   const up = new Set<number>()
   const timer = timerOf(3, { up })
   timer.wait(0)
@@ -79,7 +79,7 @@ test('in a new group those who come first are waited for while they are up, coun
   up.delete(1)
   timer.peerDown(15)
   assert.equal(timer.deadlineMs, firstStepMs + rankStepMs)
-  // Its own election got nowhere, as others had no replica yet: it need not wait so long again.
+  // Its election failed because the others had no replica yet, so it need not wait as long again.
   timer.again(firstStepMs)
   timer.wait(firstStepMs)
   assert.equal(timer.deadlineMs, firstStepMs + 2 * rankStepMs)
@@ -87,7 +87,7 @@ test('in a new group those who come first are waited for while they are up, coun
   assert.equal(timer.deadlineMs, firstStepMs + 2 * rankStepMs)
 })
 
-test('in a new group who has voted waits longer for what comes of it, unless the candidate goes', () => {
+test('in a new group, a voter waits longer for the result of its vote, unless the candidate goes down', () => {
   const up = new Set([1])
   const timer = timerOf(2, { up })
   timer.wait(0)
@@ -98,7 +98,7 @@ test('in a new group who has voted waits longer for what comes of it, unless the
   assert.equal(timer.deadlineMs, 5 + rankStepMs)
 })
 
-test('in a new group whose leader was lost the next ones take their turns from then on', () => {
+test("in a new group that lost its leader, the other voters' timeouts count from the loss", () => {
   const timer = timerOf(3, { up: new Set([1, 2]) })
   timer.wait(0)
   timer.rest()

@@ -1,23 +1,23 @@
-// When a replica without a leader tries for an election: the voters take turns in preferred order, so that two candidates
-// rarely meet (architecture, "Liveness belongs to nodes"); an election that got nowhere is tried again after a random time.
+// Decides when a leaderless replica starts an election. Voters time out one after another in preferred order, so split votes are rare
+// (architecture, "Liveness belongs to nodes"). A failed election is retried after a random delay.
 //
-// The replicas of a new group are not created all at once. The first voter is to lead it from the start, since clients that begin
-// with another leader have to find the new one a little later; so the others wait for it, as long as its node is up and fit, and for
-// what comes of its elections.
+// The replicas of a new group are not all created at once. The first voter should lead from the start, because otherwise clients have
+// to switch leaders soon after. The other voters therefore wait for it and for the results of its elections, as long as its node is
+// up and eligible to lead.
 
 import type { NodeId } from '../base/brand.ts'
 import type { RaftTiming } from './timing.ts'
 
 export interface ElectionTimerOptions {
   readonly self: NodeId
-  /** The present voters, in preferred order. */
+  /** Returns the current voters, in preferred order. */
   readonly voters: () => readonly NodeId[]
   readonly timing: RaftTiming
   /** Uniform in [0, 1). */
   readonly random: () => number
-  /** Nobody has led yet, as far as this replica knows. */
+  /** Whether the group has never had a leader, as far as this replica knows. */
   readonly isNew: () => boolean
-  /** It is up, and may lead. */
+  /** Whether a voter is up and eligible to lead. */
   readonly isExpected: (voter: NodeId) => boolean
 }
 
@@ -25,24 +25,24 @@ const DOUBLINGS_MAX = 4
 
 export class ElectionTimer {
   readonly #options: ElectionTimerOptions
-  /** Of the last leader that was lost: its rank is not waited for. */
+  /** The leader that was most recently lost. It is skipped in the election order. */
   #lost: NodeId | undefined
   #deadlineMs = Infinity
-  /** Elections that this replica began, or voted in, since there was a leader. */
+  /** The number of elections that this replica has started or voted in since it last had a leader. */
   #tries = 0
-  /** When this replica began to wait for its first turn. */
+  /** When this replica started waiting for its first election attempt. */
   #sinceMs: number | undefined
 
   constructor(options: ElectionTimerOptions) {
     this.#options = options
   }
 
-  /** Infinity while there is a leader. */
+  /** When the next election is due. Infinity while there is a leader. */
   get deadlineMs(): number {
     return this.#deadlineMs
   }
 
-  /** There is a leader: nothing to wait for. */
+  /** Stops the timer, because there is a leader. */
   rest(): void {
     this.#deadlineMs = Infinity
     this.#lost = undefined
@@ -56,14 +56,14 @@ export class ElectionTimer {
     this.wait(nowMs)
   }
 
-  /** Until its turn, unless it is due earlier anyway. */
+  /** Schedules an election after this voter's rank delay, unless one is due earlier. */
   wait(nowMs: number): void {
     this.#sinceMs ??= nowMs
     if (this.#isFirst) this.#deadlineMs = this.#sinceMs + this.#newRankMs
     else this.#deadlineMs = Math.min(this.#deadlineMs, nowMs + this.#rankMs)
   }
 
-  /** Who is gone is not waited for in a new group either. */
+  /** Recomputes the deadline of a new group, which does not wait for a voter that is down. */
   peerDown(nowMs: number): void {
     if (this.#isFirst) this.wait(nowMs)
     else if (this.#options.isNew()) {
@@ -71,21 +71,21 @@ export class ElectionTimer {
     }
   }
 
-  /** Someone else may be elected meanwhile. */
+  /** Schedules another attempt after a random delay, during which another voter may be elected. */
   retry(nowMs: number): void {
     this.#retryAfter(nowMs, this.#options.timing.retryMs)
   }
 
   /**
-   * An election begins, or goes on: the more of them got nowhere, the longer until the next. Many groups may ask at once, and
-   * processors and disks may be slow: whoever begins anew before all votes are there keeps everyone from being elected.
+   * Counts an election attempt and schedules the next with exponential backoff. When many groups elect at once, CPUs and disks may be
+   * slow, and a replica that restarts an election before all votes arrive prevents anyone from winning.
    */
   again(nowMs: number): void {
     this.#retryAfter(nowMs, this.#patienceMs)
     this.#tries++
   }
 
-  /** A vote is durable, and has left: what comes of it takes a while. */
+  /** Restarts the timeout once a vote is durable and sent, to allow time for the result. */
   voted(nowMs: number): void {
     this.#retryAfter(nowMs, this.#patienceMs)
   }
@@ -94,7 +94,7 @@ export class ElectionTimer {
     return this.#options.timing.retryMs * 2 ** Math.min(this.#tries, DOUBLINGS_MAX)
   }
 
-  /** A leader made itself known; its node is yet to list the group (law R8). */
+  /** Waits for a leader known only from a message to announce the group in its node's heartbeat (law R8). */
   expectClaim(nowMs: number): void {
     this.#deadlineMs = nowMs + this.#options.timing.claimMs
   }
@@ -104,17 +104,17 @@ export class ElectionTimer {
     this.#deadlineMs = nowMs + ms * (0.5 + this.#options.random()) + rankMs
   }
 
-  /** It has not tried yet in a new group. */
+  /** True in a new group, before this replica's first election attempt. */
   get #isFirst(): boolean {
     return this.#tries === 0 && this.#options.isNew()
   }
 
-  /** This voter's place among those that may campaign, 0 first, as a time. */
+  /** This voter's rank delay: one step for each voter that precedes it in preferred order. */
   get #rankMs(): number {
     return this.#before().length * this.#options.timing.rankStepMs
   }
 
-  /** The same in a new group. */
+  /** The rank delay in a new group, where each preceding voter that is up and eligible gets a longer step. */
   get #newRankMs(): number {
     const { timing, isExpected } = this.#options
     let ms = 0

@@ -1,4 +1,4 @@
-// Elections by section of the thesis (3.4, 3.6.1, 3.10, 6.2, 9.6) and by law (R2, R8).
+// Tests of elections, by section of the Raft thesis (3.4, 3.6.1, 3.10, 6.2, 9.6) and by law (R2, R8).
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
@@ -41,19 +41,19 @@ test('3.4: the first election, message by message', () => {
   ])
 })
 
-test('3.4: the voters take turns in preferred order, without the lost leader', () => {
+test('3.4: voters time out in preferred order, skipping the lost leader', () => {
   const cluster = three()
   crashSeen(cluster, 1)
   assert.equal(cluster.core(2).deadlineMs, cluster.nowMs)
   assert.equal(cluster.core(3).deadlineMs, cluster.nowMs + TIMING.rankStepMs)
 })
 
-test('the first voter of a new group leads it, though its replica comes last; where it is down, another does soon', () => {
+test('the first voter leads a new group even if created last; if it is down, another soon does', () => {
   const cluster = new Cluster({ voters: 3 })
   cluster.crash(1)
   cluster.connect(2, 3)
   assert.equal(cluster.core(2).deadlineMs, TIMING.rankStepMs)
-  // Its node is up, and has no replica yet.
+  // The first voter's node is up but has no replica yet.
   for (const id of [2, 3]) {
     const event = { kind: 'peer-up', peer: cluster.node(1).id, nowMs: cluster.nowMs } as const
     cluster.step(cluster.node(id), event)
@@ -68,7 +68,7 @@ test('the first voter of a new group leads it, though its replica comes last; wh
   assert.equal(cluster.core(1).role, 'leader')
 })
 
-test('in a new group who comes first is waited for only while its node is up and may lead', () => {
+test('a new group waits for a preferred voter only while its node is up and eligible to lead', () => {
   const newReplica = (mayLead: boolean): Raft =>
     new Raft({
       self: asNodeId(2),
@@ -92,7 +92,7 @@ test('in a new group who comes first is waited for only while its node is up and
   assert.equal(fit.deadlineMs, TIMING.rankStepMs)
 })
 
-test('R2: neither a request for votes nor a vote leaves before it is durable', () => {
+test('R2: neither a vote request nor a vote is sent before it is durable', () => {
   const cluster = new Cluster({ voters: 3 })
   cluster.connectAll()
   cluster.tick(1)
@@ -107,7 +107,7 @@ test('R2: neither a request for votes nor a vote leaves before it is durable', (
   assert.equal(cluster.inFlight({ kind: 'vote-grant' }).length, 1)
 })
 
-test('a candidate whose vote is slow to sync waits for it instead of beginning anew', () => {
+test('a candidate whose vote is slow to sync waits for it instead of starting another election', () => {
   const cluster = new Cluster({ voters: 3 })
   cluster.connectAll()
   cluster.tick(1)
@@ -120,7 +120,7 @@ test('a candidate whose vote is slow to sync waits for it instead of beginning a
   assert.equal(cluster.core(1).role, 'leader')
 })
 
-test('a candidate asks again whoever becomes reachable', () => {
+test('a candidate resends its vote request to a voter that becomes reachable', () => {
   const cluster = new Cluster({ voters: 3 })
   cluster.connect(1, 2)
   cluster.tick(1)
@@ -134,7 +134,7 @@ test('a candidate asks again whoever becomes reachable', () => {
   assert.equal(cluster.core(1).role, 'leader')
 })
 
-test('3.6.1: whose log is behind is not elected', () => {
+test('3.6.1: a candidate whose log is behind is not elected', () => {
   const cluster = three()
   cluster.isolate(3)
   cluster.append(1)
@@ -149,7 +149,7 @@ test('3.6.1: whose log is behind is not elected', () => {
   lead(cluster, 2)
 })
 
-test('3.6.1: logs compare by epoch first: the longer one is not the better one', () => {
+test('3.6.1: logs compare by epoch first, not by length', () => {
   const cluster = three()
   cluster.isolate(1)
   cluster.append(1, 5)
@@ -180,7 +180,7 @@ function answers(cluster: Cluster, id: number, message: ReturnType<typeof reques
   return cluster.inFlight({ from: id, to: 2 }).map((envelope) => envelope.message.kind)
 }
 
-test('a voter that knows the leader of the term gives its vote to nobody else in it', () => {
+test('a voter that knows the leader of a term votes for no other candidate in that term', () => {
   const cluster = new Cluster({ voters: 3 })
   cluster.connect(1, 2)
   cluster.elect(1)
@@ -192,13 +192,13 @@ test('a voter that knows the leader of the term gives its vote to nobody else in
   assert.equal(cluster.core(3).deadlineMs, Infinity)
 })
 
-test('3.6.1: a vote is refused to a log that is behind, whatever a pre-vote said; a suspect one gives none', () => {
+test('3.6.1: a vote is refused to a log that is behind, despite a pre-vote; a suspect never votes', () => {
   const cluster = three()
   cluster.append(1)
   cluster.settle()
   assert.deepEqual(answers(cluster, 3, request(2, 1, 0)), ['vote-refusal'])
   assert.deepEqual(answers(cluster, 3, request(2, 1, 1)), ['vote-grant'])
-  // The same candidate, with less than it had: no.
+  // The same candidate is refused once its log is shorter.
   assert.deepEqual(answers(cluster, 3, request(2, 1, 0)), ['vote-refusal'])
   crashSeen(cluster, 3)
   cluster.damage(3)
@@ -207,7 +207,7 @@ test('3.6.1: a vote is refused to a log that is behind, whatever a pre-vote said
   assert.deepEqual(answers(cluster, 3, request(9, 9, 9)), ['vote-refusal'])
 })
 
-test('9.6: who was cut off comes back without a change of term', () => {
+test('9.6: a partitioned replica rejoins without changing the term', () => {
   const cluster = three()
   cluster.isolate(3)
   for (let i = 0; i < 5; i++) {
@@ -236,7 +236,7 @@ test('9.6, R8: a voter with a leader refuses a pre-vote', () => {
   assert.equal(cluster.core(2).leader, 1)
 })
 
-test('R8: quiet only once the leader claims the epoch', () => {
+test('R8: a follower stops its election timer only once the leader announces the epoch', () => {
   const cluster = new Cluster({ voters: 3 })
   cluster.connectAll()
   cluster.tick(1)
@@ -247,7 +247,7 @@ test('R8: quiet only once the leader claims the epoch', () => {
   assert.equal(cluster.core(2).deadlineMs, Infinity)
 })
 
-test('R8: whoever knows a higher epoch says so to who claims a lower one', () => {
+test('R8: a replica that knows a higher epoch tells the node that announces a lower one', () => {
   const cluster = three()
   const message = { kind: 'higher-term', term: asLeaderEpoch(5) } as const
   const { nowMs } = cluster
@@ -258,14 +258,14 @@ test('R8: whoever knows a higher epoch says so to who claims a lower one', () =>
   assert.equal(cluster.core(1).term, 5)
 })
 
-test('R8: a leader that is not on its list any more is lost', () => {
+test('R8: a leader is considered lost once its node no longer lists the group', () => {
   const cluster = three()
   cluster.step(cluster.node(2), { kind: 'leader-unsupported', nowMs: cluster.nowMs })
   assert.equal(cluster.core(2).leader, undefined)
   assert.equal(cluster.core(2).deadlineMs, cluster.nowMs)
 })
 
-test('R8: who is unfit does not campaign, and does again once it is fit', () => {
+test('R8: an ineligible replica does not campaign until it is eligible again', () => {
   const cluster = three()
   crashSeen(cluster, 1)
   cluster.step(cluster.node(2), { kind: 'fitness', fit: false })
@@ -277,7 +277,7 @@ test('R8: who is unfit does not campaign, and does again once it is fit', () => 
   lead(cluster, 2)
 })
 
-test('6.2: a leader without a quorum steps down, after a while and not before', () => {
+test('6.2: a leader without a quorum steps down after the timeout, and not before', () => {
   const cluster = three()
   cluster.isolate(1)
   assert.equal(cluster.core(1).deadlineMs, cluster.nowMs + TIMING.quorumMs)
@@ -290,7 +290,7 @@ test('6.2: a leader without a quorum steps down, after a while and not before', 
   assert.equal(cluster.core(1).leader, undefined)
 })
 
-test('3.10: a transfer waits until the successor has everything, and takes nothing new meanwhile', () => {
+test('3.10: a transfer waits for the target to catch up, and blocks appends meanwhile', () => {
   const cluster = three()
   cluster.append(1)
   const { nowMs } = cluster
@@ -303,7 +303,7 @@ test('3.10: a transfer waits until the successor has everything, and takes nothi
   assert.equal(cluster.core(1).leader, 3)
 })
 
-test('3.10: a transfer that does not happen is called off', () => {
+test('3.10: a transfer that does not complete is aborted', () => {
   const cluster = three()
   const [leader] = cluster.nodes
   const to = cluster.node(3).id

@@ -1,5 +1,5 @@
-// Votes, asked for and given (thesis 3.4, 3.6.1, 9.6; law R2). A vote, and a request for votes, leaves only once term and
-// vote are durable. Logs compare by their accepted ends, synced or not: an acknowledgement is never ahead of them.
+// Requests and grants votes (Raft thesis 3.4, 3.6.1, 9.6; law R2). A vote or vote request is sent only once the term and vote are
+// durable. Logs compare by their accepted ends, synced or not, because no acknowledgement is ever ahead of the accepted end.
 
 import { asLeaderEpoch, type NodeId, type Offset } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
@@ -9,35 +9,35 @@ import type { Replica } from './replica.ts'
 export class Elections<B extends BatchRef> {
   readonly #replica: Replica<B>
   readonly #random: () => number
-  /** Names the requests of this candidacy; 32 bits. */
+  /** A random 32-bit id that identifies the vote requests of this candidacy. */
   #candidacy = 0
-  /** Who would vote, or voted, for this replica. */
+  /** The voters that granted this replica a pre-vote or a vote. */
   #votes = new Set<NodeId>()
-  /** As candidate: the requests have left. */
+  /** True once this candidate has sent its vote requests. */
   #requested = false
-  /** The greatest log start of those who voted (law R10). */
+  /** The highest log start offset among this replica and the voters that voted for it (law R10). */
   #logStart: Offset
-  /** As voter: granted, and to be said once it is durable. */
+  /** A vote that this replica has granted and will send once it is durable. */
   #grant: { readonly to: NodeId; readonly candidacy: number } | undefined
 
-  /** `random`: uniform in [0, 1). */
+  /** `random` returns uniform numbers in [0, 1). */
   constructor(replica: Replica<B>, random: () => number) {
     this.#replica = replica
     this.#random = random
     this.#logStart = replica.log.logStart
   }
 
-  /** It has voted for another, and that is not durable yet. */
+  /** True while a vote for another candidate is waiting to become durable. */
   get grants(): boolean {
     return this.#grant !== undefined && this.#replica.hardState.votedFor === this.#grant.to
   }
 
-  /** As candidate: the requests have left. */
+  /** True once this candidate has sent its vote requests. */
   get requested(): boolean {
     return this.#requested
   }
 
-  /** Of a new leader: where its log must begin at least. */
+  /** The log start offset that this replica must adopt if it wins the election. */
   get logStart(): Offset {
     return this.#logStart
   }
@@ -46,14 +46,14 @@ export class Elections<B extends BatchRef> {
     return this.#replica.voters.hasQuorum((voter) => this.#votes.has(voter))
   }
 
-  /** What was not said in the last term is not said any more. */
+  /** Resets the election state for a new term, dropping any unsent vote. */
   newTerm(): void {
     this.#grant = undefined
     this.#votes = new Set()
     this.#requested = false
   }
 
-  // Asking
+  // Requesting votes
 
   beginPreVote(): void {
     this.#votes = new Set([this.#replica.self])
@@ -70,7 +70,7 @@ export class Elections<B extends BatchRef> {
     this.#votes.add(from)
   }
 
-  /** The vote for itself first; the requests leave once it is durable. */
+  /** Starts an election by incrementing the term and voting for itself. The vote requests are sent once that vote is durable. */
   stand(): void {
     const { term, self, log, hardState } = this.#replica
     this.newTerm()
@@ -79,7 +79,7 @@ export class Elections<B extends BatchRef> {
     this.#replica.saveHardState({ ...hardState, term: asLeaderEpoch(term + 1), votedFor: self })
   }
 
-  /** As candidate, when something became durable. True: its vote for itself did, and the requests have left. */
+  /** Sends the vote requests if the candidate's own vote has become durable. Returns true if this call sent them. */
   requestVotes(): boolean {
     if (this.#requested) return false
     const { self, voters, term, durability } = this.#replica
@@ -99,16 +99,16 @@ export class Elections<B extends BatchRef> {
     if (promised !== undefined) out.send(voter, promised)
   }
 
-  /** A vote for an earlier candidacy in this term, which damage made this replica forget, is none for this one. */
+  /** Counts a vote. Votes for an earlier candidacy in this term, which damage made this replica forget, are ignored. */
   countVote(from: NodeId, grant: VoteGrant): void {
     if (grant.candidacy !== this.#candidacy) return
     this.#votes.add(from)
     if (grant.logStart > this.#logStart) this.#logStart = grant.logStart
   }
 
-  // Answering
+  // Granting votes
 
-  /** Changes nothing here. Law R8: who has a leader wants no other. */
+  /** Responds to a pre-vote without changing any state. A voter that has a live leader refuses (law R8). */
   answerPreVote(from: NodeId, message: PreVoteRequest, hasLeader: boolean): void {
     const { term, suspect, out } = this.#replica
     const granted = message.term > term && !hasLeader && !suspect && this.#isUpToDate(message.end)
@@ -116,8 +116,9 @@ export class Elections<B extends BatchRef> {
   }
 
   /**
-   * Each request is judged by its own end, also one of whom the vote went to already. `hasLeader`: the term has one, so that
-   * a vote would be wasted. True: granted, and said as soon as it is durable.
+   * Handles a vote request. The candidate's log end is checked on every request, even if it already has this replica's vote. If
+   * `hasLeader` is true, the term has a leader and a vote would be wasted. Returns true if the vote is granted; it is sent once
+   * durable.
    */
   answerVote(from: NodeId, message: VoteRequest, hasLeader: boolean): boolean {
     const { hardState, suspect, term, out } = this.#replica
@@ -139,7 +140,7 @@ export class Elections<B extends BatchRef> {
     return comparePositions(end, this.#replica.log.end) >= 0 && !this.#replica.isBelowFloor(end)
   }
 
-  /** True: it has left. */
+  /** Sends the pending vote if it is durable. Returns true if this call sent it. */
   sayGrant(): boolean {
     if (this.#grant === undefined) return false
     const { to, candidacy } = this.#grant

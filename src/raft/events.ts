@@ -1,5 +1,5 @@
-// What goes into the core and what comes out of it. The core does nothing itself: the driver carries out what is asked, in
-// the order of the fields, and tells what became of it.
+// The inputs (events) and outputs (effects) of the Raft core. The core does no I/O: the driver executes the effects in the order of
+// their fields and reports the results as events.
 
 import type { LeaderEpoch, LocalStart, NodeId, Offset } from '../base/brand.ts'
 import type { EpochStart } from '../base/epoch-table.ts'
@@ -10,10 +10,10 @@ import type { HardState, Promised } from './durability.ts'
 import type { BatchRef, FreeMessage, Message } from './messages.ts'
 
 export type RaftEvent<B extends BatchRef> =
-  /** Time has passed; due once `deadlineMs` is reached. */
+  /** A timer tick, to be delivered once `deadlineMs` is reached. */
   | { readonly kind: 'tick'; readonly nowMs: number }
   | { readonly kind: 'message'; readonly from: NodeId; readonly message: Message<B>; readonly nowMs: number }
-  /** Storage: everything at or below is durable. */
+  /** Storage reports that everything up to this state is durable. */
   | {
       readonly kind: 'durable'
       readonly log: Position
@@ -21,50 +21,50 @@ export type RaftEvent<B extends BatchRef> =
       readonly hardState: HardState
       readonly nowMs: number
     }
-  /** This leader's log accepted batches of its own. */
+  /** The leader appended batches to its own log. */
   | { readonly kind: 'appended'; readonly end: Position }
-  /** The leader's node lists this group among those it leads in that epoch (law R8). */
+  /** The leader's node announces in its heartbeat that it leads this group in `epoch` (law R8). */
   | { readonly kind: 'leader-claim'; readonly leader: NodeId; readonly epoch: LeaderEpoch; readonly nowMs: number }
-  /** The leader's node is no longer supported, or no longer lists this group (law R8). */
+  /** The leader's node is no longer considered alive, or no longer lists this group as one that it leads (law R8). */
   | { readonly kind: 'leader-unsupported'; readonly nowMs: number }
   /** A node can be reached again. Any node of the cluster may become a voter, so the driver reports them all. */
   | { readonly kind: 'peer-up'; readonly peer: NodeId; readonly nowMs: number }
-  /** What was on its way to the node is lost. */
+  /** A node became unreachable. Messages in flight to it are lost. */
   | { readonly kind: 'peer-down'; readonly peer: NodeId; readonly nowMs: number }
-  /** A stalled disk or the like: do not campaign (law R8). */
+  /** Whether this node is eligible to lead. An ineligible node, e.g. one with a stalled disk, does not campaign (law R8). */
   | { readonly kind: 'fitness'; readonly fit: boolean }
   /**
-   * Hand leadership over (thesis 3.10). `urgent`: what is not committed is not waited for. A leader whose bytes are damaged may be unable
-   * to commit it, where another replica needs those bytes.
+   * Transfer leadership (thesis 3.10). An `urgent` transfer does not wait for uncommitted entries to commit, because a leader with a
+   * damaged segment may be unable to replicate them.
    */
   | { readonly kind: 'transfer'; readonly to: NodeId; readonly urgent?: boolean; readonly nowMs: number }
-  /** Not as leader. Law R5: what the log holds can't be relied on. It begins anew, as that of a suspect. */
+  /** The log is unreliable: discard it and become a suspect (law R5). Never sent to a leader. */
   | { readonly kind: 'distrust' }
   /**
-   * To a suspect without a leader: an operator accepts that what it forgot is lost (law R5, decision 0023). `term`: above all in which
+   * An operator accepts the loss of what this leaderless suspect forgot (law R5, decision 0023). `term` is above every term in which
    * it may have voted.
    *
-   * `voters`, for at most one replica of the group, suspect or not: the configuration that the surviving logs have lost. The replica
-   * begins the epoch `term` with it, like a leader of that term that crashed at once.
+   * `voters` is set for at most one replica of the group, suspect or not. It is the configuration that the surviving logs have lost.
+   * The replica begins epoch `term` with it, like a leader of that term that crashed immediately.
    */
   | { readonly kind: 'accept-loss'; readonly term: LeaderEpoch; readonly voters?: VoterSet; readonly nowMs: number }
-  /** The replicas outside the configuration that are sent committed entries whenever this one leads. Voters in the list are ignored. */
+  /** Sets the learners: non-voters that are sent committed entries whenever this replica leads. Voters in the list are ignored. */
   | { readonly kind: 'learners'; readonly nodes: readonly NodeId[] }
-  /** Begin a change of voters (law R7). It is ignored unless `canChangeVoters`, and may be called off; the driver then repeats it. */
+  /** Begin a change of voters (law R7). It is ignored unless `canChangeVoters`, and may be aborted; the driver then repeats it. */
   | { readonly kind: 'change-voters'; readonly to: readonly Voter[]; readonly nowMs: number }
-  /** Leader only, at most the commit: delete what lies below. */
+  /** Leader only: advance the log start offset to `offset`, which must not exceed the commit. */
   | { readonly kind: 'advance-log-start'; readonly offset: Offset }
 
-/** What a log that is begun anew starts from (see `InstallRequest`). */
+/** The state from which a log restarts after an install (see `InstallRequest`). */
 export interface InstallPoint {
   readonly logStart: Offset
-  /** Where the log is empty and goes on: the log start, or above it. What lies below is committed. */
+  /** The offset at which the emptied log continues, at or above the log start offset. Everything below it is committed. */
   readonly begin: Offset
   readonly epochs: readonly EpochStart[]
   readonly tombstonesRemovedBelow: Offset
 }
 
-/** Changes of the local log, in order. */
+/** An operation on the local log. The driver must apply operations in order. */
 export type LogOp<B extends BatchRef> =
   | { readonly kind: 'truncate'; readonly to: Position }
   | { readonly kind: 'start-epoch'; readonly epoch: LeaderEpoch; readonly voters?: VoterSet }
@@ -78,35 +78,38 @@ export interface Outgoing<B extends BatchRef> {
 }
 
 export interface Effects<B extends BatchRef> {
-  /** To save before the log operations of this step. */
+  /** The new hard state, to be saved before this step's log operations. */
   readonly hardState: HardState | undefined
   readonly log: readonly LogOp<B>[]
   readonly send: readonly Outgoing<B>[]
-  /** The commit moved to here. */
+  /** The new commit position, if it advanced. */
   readonly committed: Position | undefined
-  /** Role, term, leader or `established` changed, or a change of voters was called off. */
+  /** The role, term, leader or `established` changed, or a change of voters was aborted. */
   readonly roleChanged: boolean
-  /** The log ends with another configuration than before this step. */
+  /** The log's latest configuration changed in this step. */
   readonly votersChanged: boolean
-  /** A leader may have something for its followers: ask `nextFor`. */
+  /** The leader may have something to send, so the driver should call `nextFor` for each follower. */
   readonly replicate: boolean
 }
 
-/** What consensus must know of the bytes that this replica has, each time that it plans with them: they change without it. */
+/**
+ * The bounds of this replica's data on disk. Storage changes them without telling the core, so the driver passes them to every
+ * `nextFor`.
+ */
 export interface LocalBytes {
-  /** At or above the log start, at or below the commit. */
+  /** The first offset on local disk: at or above the log start offset, and at or below the commit. */
   readonly localStart: LocalStart
-  /** Law R10: every tombstone below it may be gone. */
+  /** Compaction may have removed any tombstone below this offset (law R10). */
   readonly tombstonesRemovedBelow: Offset
 }
 
-/** What the leader should send a follower next. The driver reads the bytes and tells `sent`. */
+/** What the leader should send a follower next. The driver reads the batches, sends them and calls `sent`. */
 export type SendPlan =
   | {
       readonly kind: 'append'
       readonly prev: Position
       readonly starts: readonly EpochStart[]
-      /** Batches of one epoch, from here up to (not including) `below`; none when they are equal. */
+      /** Send the batches in [`from`, `below`), which are all of one epoch. The range may be empty. */
       readonly from: Offset
       readonly below: Offset
       readonly probe: boolean
@@ -115,6 +118,6 @@ export type SendPlan =
 
 export interface InstallPlan extends InstallPoint {
   readonly kind: 'install'
-  /** A log that holds this position of the leader's stays. */
+  /** A follower whose log holds this position keeps its log instead of resetting it. */
   readonly keep: Position
 }

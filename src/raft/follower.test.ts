@@ -12,7 +12,7 @@ const three = (): Cluster => ledByFirst(new Cluster({ voters: 3 }))
 
 const ends = (cluster: Cluster): Position[] => cluster.nodes.map(({ raft }) => raft.end)
 
-/** Node 1 has three batches of epoch 1 that nobody else has; node 3 leads epoch 3 after two of epoch 2. */
+/** Builds diverged logs: only node 1 has three batches of epoch 1, and node 3 leads epoch 3 after two batches of epoch 2. */
 function diverged(): Cluster {
   const cluster = three()
   cluster.isolate(1)
@@ -29,7 +29,7 @@ function diverged(): Cluster {
   return cluster
 }
 
-test('3.5: a follower that differs costs one round trip, by its table of epochs', () => {
+test("3.5: the leader finds a follower's divergence point in one round trip, from its epoch table", () => {
   const cluster = diverged()
   cluster.settle()
   assert.deepEqual(cluster.trace, [
@@ -53,9 +53,9 @@ test('3.5: a follower that differs costs one round trip, by its table of epochs'
   ])
 })
 
-test('R1: epoch starts at one offset: a truncation takes those above its epoch, not those at its offset', () => {
+test('R1: of several epoch starts at one offset, a truncation removes only those above its epoch', () => {
   const cluster = three()
-  // Epoch 2 is known to node 2 alone, epoch 3 comes to begin at the same offset.
+  // Only node 2 knows epoch 2, and epoch 3 will begin at the same offset.
   crashSeen(cluster, 1)
   leadUnheard(cluster, 2)
   assert.deepEqual(cluster.core(2).end, at(2, 0))
@@ -74,7 +74,7 @@ test('R1: epoch starts at one offset: a truncation takes those above its epoch, 
   )
 })
 
-test('R1: a message that is shorter than the log cuts nothing', () => {
+test("R1: an append that ends before the follower's log does not truncate it", () => {
   const cluster = three()
   cluster.append(1)
   cluster.pump(1)
@@ -92,7 +92,7 @@ test('R1: a message that is shorter than the log cuts nothing', () => {
   )
 })
 
-test('3.5: messages that overtake one another end in the same log', () => {
+test('3.5: reordered messages produce the same log', () => {
   const cluster = three()
   for (let i = 0; i < 4; i++) {
     cluster.append(1)
@@ -104,7 +104,7 @@ test('3.5: messages that overtake one another end in the same log', () => {
   assert.deepEqual(cluster.core(2).commit, cluster.core(1).end)
 })
 
-test('R2: an acknowledgement waits for the sync, and names what is durable', () => {
+test('R2: an acknowledgement waits for the sync and reports the durable position', () => {
   const cluster = three()
   cluster.append(1)
   cluster.pump(1)
@@ -116,7 +116,7 @@ test('R2: an acknowledgement waits for the sync, and names what is durable', () 
   assert.deepEqual(ack.message.durable, cluster.core(2).end)
 })
 
-test('R2: a change of term cancels what was not acknowledged yet', () => {
+test('R2: a change of term cancels unsent acknowledgements', () => {
   const cluster = three()
   cluster.append(1)
   cluster.pump(1)
@@ -128,7 +128,7 @@ test('R2: a change of term cancels what was not acknowledged yet', () => {
   assert.deepEqual(cluster.inFlight({ from: 2, kind: 'ack' }), [])
 })
 
-test('R2: what storage says of a log that was cut since is not acknowledged', () => {
+test('R2: a durable position that has since been truncated is not acknowledged', () => {
   const cluster = diverged()
   for (let turns = 0; turns < 2; turns++) {
     cluster.pump(3)
@@ -145,7 +145,7 @@ test('R2: what storage says of a log that was cut since is not acknowledged', ()
   assert.deepEqual(cluster.core(3).followers.get(cluster.node(1).id)?.match, cluster.core(3).end)
 })
 
-test('R9: a follower commits nothing of its own end, however high the leader’s commit', () => {
+test("R9: a follower does not commit its unverified entries, however high the leader's commit", () => {
   const cluster = diverged()
   const before = cluster.core(1).commit
   cluster.pump(3)
@@ -159,7 +159,7 @@ test('R9: a follower commits nothing of its own end, however high the leader’s
   assert.deepEqual(cluster.core(1).commit, cluster.core(3).end)
 })
 
-test('a full disk: the follower defers and is asked again', () => {
+test('a follower with a full disk defers, and the leader retries', () => {
   const cluster = three()
   cluster.node(3).full = true
   cluster.append(1)
@@ -172,7 +172,7 @@ test('a full disk: the follower defers and is asked again', () => {
   assert.equal(cluster.core(1).deadlineMs, Infinity)
 })
 
-test('a gap: the leader’s log was compacted, the follower’s was not', () => {
+test("a follower accepts an offset gap when only the leader's log was compacted", () => {
   const cluster = three()
   cluster.append(1, 2)
   cluster.settle()
@@ -190,7 +190,7 @@ test('a gap: the leader’s log was compacted, the follower’s was not', () => 
 const moveLogStart = (cluster: Cluster, offset: number): void =>
   cluster.step(cluster.leaders()[0]!, { kind: 'advance-log-start', offset: asOffset(offset) })
 
-test('R10: the log start reaches followers that rest, and is counted once it is durable', () => {
+test('R10: the log start offset reaches idle followers, and is counted once it is durable', () => {
   const cluster = three()
   cluster.append(1, 3)
   cluster.settle()
@@ -205,7 +205,7 @@ test('R10: the log start reaches followers that rest, and is counted once it is 
   )
 })
 
-test('R10: a new leader takes the greatest log start of its voters', () => {
+test('R10: a new leader adopts the highest log start offset of its voters', () => {
   const cluster = three()
   cluster.append(1, 3)
   cluster.settle()
@@ -220,7 +220,7 @@ test('R10: a new leader takes the greatest log start of its voters', () => {
   assert.equal(cluster.core(3).commit.offset, offset)
 })
 
-test('R10: a leader takes over a greater log start that it hears of later', () => {
+test('R10: a leader adopts a higher log start offset that it learns of later', () => {
   const cluster = three()
   cluster.append(1, 3)
   cluster.settle()
@@ -240,7 +240,7 @@ test('R10: a leader takes over a greater log start that it hears of later', () =
   )
 })
 
-/** Node 3 was away while the leader's log start passed its end by; epoch 2 begins there. */
+/** While node 3 was down, the leader's log start offset moved past node 3's log end. Epoch 2 begins at that offset. */
 function passedBy(): { cluster: Cluster; offset: number } {
   const cluster = three()
   cluster.isolate(3)
@@ -252,7 +252,7 @@ function passedBy(): { cluster: Cluster; offset: number } {
   return { cluster, offset }
 }
 
-test('R10: whom retention passed by is installed at the log start, at rest too', () => {
+test('R10: a follower that fell behind retention gets an install at the log start, even in an idle group', () => {
   const { cluster, offset } = passedBy()
   cluster.connect(1, 3)
   cluster.settle()
@@ -262,7 +262,7 @@ test('R10: whom retention passed by is installed at the log start, at rest too',
   assert.deepEqual(third.commit, cluster.core(1).commit)
 })
 
-test('R10: whoever is installed at an epoch start learns that it is committed, at rest too', () => {
+test('R10: a follower installed at an epoch start learns that it is committed, even in an idle group', () => {
   const { cluster, offset } = passedBy()
   const to = cluster.node(2).id
   cluster.step(cluster.node(1), { kind: 'transfer', to, nowMs: cluster.nowMs })
@@ -275,10 +275,10 @@ test('R10: whoever is installed at an epoch start learns that it is committed, a
   assert.deepEqual(cluster.core(3).commit, commit)
 })
 
-test('R10: what an install brings of epoch starts is not committed by that', () => {
+test('R10: an install does not commit the epoch starts that it carries', () => {
   const { cluster, offset } = passedBy()
   crashSeen(cluster, 1)
-  // Node 2 leads with a start that nobody else has, and installs node 3 with it.
+  // Node 2 leads with an epoch start that no other node has, and sends it to node 3 in an install.
   cluster.connect(2, 3)
   leadUnheard(cluster, 2)
   const epoch = cluster.core(2).term
@@ -291,7 +291,7 @@ test('R10: what an install brings of epoch starts is not committed by that', () 
   }
   assert.deepEqual(cluster.core(3).end, at(epoch, offset))
   assert.deepEqual(cluster.core(3).commit, at(1, offset))
-  // Lost again before it was synced: another start may take its place.
+  // The epoch start is lost before it is synced, so another one may replace it.
   cluster.crash(3)
   cluster.crash(2)
   for (const id of [1, 2, 3]) cluster.start(id)
@@ -300,7 +300,7 @@ test('R10: what an install brings of epoch starts is not committed by that', () 
   assert.equal(cluster.core(3).commit.epoch, cluster.core(1).term)
 })
 
-test('R10: an install that comes too late is answered, and changes nothing', () => {
+test('R10: a stale install gets a response and changes nothing', () => {
   const { cluster, offset } = passedBy()
   cluster.append(1)
   cluster.settle()
@@ -319,7 +319,7 @@ test('R10: an install that comes too late is answered, and changes nothing', () 
   }
   const [install] = cluster.inFlight({ kind: 'install' })
   cluster.settle()
-  // The log starts in a later epoch by now.
+  // By now the log start offset is in a later epoch.
   moveLogStart(cluster, cluster.core(2).commit.offset)
   cluster.settle()
   const { end, commit, logStart } = cluster.core(3)

@@ -1,5 +1,5 @@
-// A follower in one term (thesis 3.5; laws R1, R2, R9, R10): takes what the leader sends, cuts only what conflicts, and
-// acknowledges what is verified against this leader and durable.
+// The follower role in one term (thesis 3.5; laws R1, R2, R9, R10). It appends what the leader sends, truncates only conflicting
+// entries, and acknowledges the prefix that is both verified against this leader and durable.
 
 import { assert } from '../base/assert.ts'
 import { asOffset, type NodeId, type Offset } from '../base/brand.ts'
@@ -11,30 +11,30 @@ import type { Replica } from './replica.ts'
 
 export class Follower<B extends BatchRef> {
   readonly #replica: Replica<B>
-  /** Who leads this term, alive or not: acknowledgements go there. */
+  /** The leader of this term, alive or not. Acknowledgements are sent to it. */
   #leader: NodeId | undefined
   /** The end of the prefix verified against this term's leader. The log agrees with the leader's up to here. */
   #verified: Position | undefined
-  /** What this leader was told last. */
+  /** The last acknowledgement sent to this leader. */
   #said: Pick<AppendAck, 'durable' | 'logStart' | 'suspect'> | undefined
-  /** The leader wants an answer even without news. */
+  /** True if the leader expects an acknowledgement even if nothing has changed. */
   #owed = false
   #round = 0
-  /** The last one before this process forgot the log, in this term. */
+  /** The leader's latest round at the time when this process last discarded its log in this term. */
   #forgotInRound = 0
-  /** Law R10: this leader had the log begun anew, from there on and with that `tombstonesRemovedBelow`. */
+  /** Set once this leader has reset the log (law R10): the position of the reset, and the install's `tombstonesRemovedBelow`. */
   #begun: { readonly at: Position; readonly below: Offset } | undefined
 
   constructor(replica: Replica<B>) {
     this.#replica = replica
   }
 
-  /** Who leads this term, alive or not. */
+  /** The leader of this term, alive or not. */
   get leader(): NodeId | undefined {
     return this.#leader
   }
 
-  /** A change of term cancels what was not said yet (law R2). */
+  /** Resets the state for a new term, which cancels unsent acknowledgements (law R2). */
   newTerm(): void {
     this.#leader = undefined
     this.#verified = undefined
@@ -70,8 +70,8 @@ export class Follower<B extends BatchRef> {
   }
 
   /**
-   * Takes what the log does not hold yet, cutting only what conflicts. The end of what the message verifies; undefined: the log
-   * began anew instead.
+   * Appends the entries that the log lacks, truncating only conflicting ones. Returns the end of the prefix that the message
+   * verifies, or undefined if the log was discarded instead.
    */
   #take({ prev, starts, batches }: AppendRequest<B>): Position | undefined {
     const { log } = this.#replica
@@ -88,7 +88,7 @@ export class Follower<B extends BatchRef> {
     if (last === undefined) return at
     const ours = log.endOf(at.epoch)
     if (last.nextOffset > ours) {
-      // A later epoch here begins where the leader's epoch goes on.
+      // The local log has a later epoch where the leader's epoch continues, so truncate it.
       if (log.end.epoch > at.epoch && !this.#cut({ epoch: at.epoch, offset: ours })) {
         return undefined
       }
@@ -98,7 +98,7 @@ export class Follower<B extends BatchRef> {
     return { epoch: at.epoch, offset: last.nextOffset }
   }
 
-  /** False: the log began anew instead. */
+  /** Truncates the log. Returns false if the whole log had to be discarded instead. */
   #cut(to: Position): boolean {
     if (this.#isOutlived && comparePositions(to, this.#replica.commit) < 0) {
       this.forgetLog()
@@ -112,7 +112,7 @@ export class Follower<B extends BatchRef> {
     return true
   }
 
-  /** Law R5: loss was accepted since. What this suspect knows to be committed may be among what is lost. */
+  /** True if data loss was accepted after this suspect's commit position, so even its committed entries may be lost (law R5). */
   get #isOutlived(): boolean {
     const { suspect, term, commit } = this.#replica
     return suspect && eraOf(term) > eraOf(commit.epoch)
@@ -127,7 +127,7 @@ export class Follower<B extends BatchRef> {
     const isWhole = log.holds(keep)
     if (!isWhole && (this.#begun?.below !== tombstonesRemovedBelow || !log.holds(at))) {
       if (logStart < log.logStart) {
-        // Out of date, or the leader is yet to hear of this start.
+        // The install is stale, or the leader does not yet know this replica's log start offset.
         this.#mismatch(from, at)
         return
       }
@@ -137,7 +137,7 @@ export class Follower<B extends BatchRef> {
       this.#beginAnew({ logStart, begin, epochs, tombstonesRemovedBelow })
     }
     this.#verify(isWhole ? keep : at)
-    // What lies below is committed; epoch starts at it need not be.
+    // Everything below `begin` is committed, but epoch starts at that offset may not be.
     this.#replica.setCommit(log.before(begin))
     this.#replica.advanceLogStart(logStart)
     this.#owed = true
@@ -145,23 +145,23 @@ export class Follower<B extends BatchRef> {
   }
 
   /**
-   * Law R5: the log begins anew where readers may begin, and the leader hears of it. It is empty from there on, also where this replica's
-   * bytes began later, and that is how the leader knows (`ProgressTracker.mismatched`).
+   * Discards the log, restarts it at the log start offset and notifies the leader (law R5). The log ends at that offset even if its
+   * local start was later, which is how the leader recognizes it as empty (`ProgressTracker.mismatched`).
    */
   forgetLog(): void {
     const { log } = this.#replica
     this.#forgotInRound = this.#round
     const { end, logStart } = log
     const epochs = log.epochs.entries.filter(({ start }) => start <= logStart)
-    // Where this leader had it begun anew before, what it sends still lacks the same tombstones.
+    // If this leader has reset the log before, the entries that it resends still lack the same tombstones.
     const tombstonesRemovedBelow = this.#begun?.below ?? asOffset(0)
     this.#beginAnew({ logStart, begin: logStart, epochs, tombstonesRemovedBelow })
     if (this.#leader !== undefined) this.#mismatch(this.#leader, end)
   }
 
   /**
-   * Law R10. What goes is nothing that this replica is needed for: the leader's tombstones went below a commit that is on a
-   * majority, and a log without the position that is to be kept was none of that; nor is a suspect's.
+   * Resets the log (law R10). No commit depends on the discarded entries: the leader removed tombstones only below a commit that a
+   * majority holds, and neither a log without the `keep` position nor a suspect's log is part of that majority.
    */
   #beginAnew(point: InstallPoint): void {
     const { log } = this.#replica
@@ -184,20 +184,26 @@ export class Follower<B extends BatchRef> {
     }
   }
 
-  /** Law R9: never by the log end, and only with an entry of this leader's epoch. */
+  /**
+   * Advances the commit position, up to the verified prefix rather than the log end, and only once that prefix is in the leader's
+   * epoch (law R9).
+   */
   #commitTo(leaders: Position): void {
     const verified = this.#verified
     if (verified === undefined || verified.epoch !== this.#replica.term) return
     this.#replica.setCommit(comparePositions(leaders, verified) < 0 ? leaders : verified)
   }
 
-  /** Whenever something was verified or became durable: says it, if it is news or was asked for. */
+  /**
+   * Sends an acknowledgement if there is progress or the leader asked for one. Call it whenever something was verified or became
+   * durable.
+   */
   acknowledge(): void {
     if (this.#verified === undefined || this.#leader === undefined) return
     const { term, durability, out } = this.#replica
     if (!this.#owed && !this.#hasNews()) return
     const begun = this.#begun
-    // The leader goes by it from then on, also where this process ends before it is durable.
+    // Report a reset only once it is durable, because the leader relies on it even if this process then crashes.
     if (begun !== undefined && comparePositions(durability.log, begun.at) < 0) return
     const promised = durability.acknowledgement({
       term,
@@ -224,8 +230,8 @@ export class Follower<B extends BatchRef> {
   }
 
   /**
-   * Law R5. Its vote in this term is spent on the leader: it may have given one that it forgot. What was said of an earlier return may
-   * come late, after the replica was counted and forgot what it was counted for.
+   * Marks this suspect as healed (law R5). Its vote in this term goes to the leader, because it may have forgotten an earlier vote. A
+   * request from an earlier round is ignored: it may arrive after the replica was counted and then lost its log again.
    */
   clear(from: NodeId, { at, round }: ClearRequest): void {
     const { hardState, suspect, term, durability } = this.#replica
@@ -233,7 +239,7 @@ export class Follower<B extends BatchRef> {
     if (round <= this.#forgotInRound) return
     const durable = durability.acknowledgeable(term, this.#verified)
     if (durable === undefined || comparePositions(durable, at) < 0) return
-    // News for the leader once it is durable, whatever is said until then.
+    // The leader is notified once this is durable, regardless of any acknowledgements sent before then.
     this.#replica.saveHardState({ ...hardState, votedFor: from, suspect: false })
   }
 }

@@ -1,5 +1,5 @@
-// One leader, event by event: how long it leads (thesis 6.2), hands over (thesis 3.10) and waits for followers that
-// deferred; what it makes of log starts (law R10) and of suspect replicas (law R5) that it hears of.
+// Event-level tests of one leader: check-quorum (thesis 6.2), leadership transfer (thesis 3.10), retries of deferring followers, and
+// how it handles reported log start offsets (law R10) and suspects (law R5).
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
@@ -9,7 +9,7 @@ import type { BatchRef } from './messages.ts'
 import { TIMING } from './testing/test-node.ts'
 import { ACK, at, kinds, NOW, Single, term } from './testing/single.ts'
 
-/** Leads epoch 2, whose start is durable here; everybody was sent it. */
+/** Returns the leader of epoch 2, whose epoch start is locally durable and has been sent to all followers. */
 function leader(options: { voters?: number; logStart?: number } = {}): Single {
   const single = new Single(options).lead()
   single.sync()
@@ -30,7 +30,7 @@ const defers = (single: Single, from: number, nowMs = NOW): Effects<BatchRef> =>
 
 const isAsked = (single: Single, follower: number): boolean => single.next(follower) !== undefined
 
-test('6.2: a new leader that nobody acknowledges steps down, later where its followers are only slow', () => {
+test('6.2: a new leader without acknowledgements steps down, but waits longer for reachable followers', () => {
   const slow = leader()
   for (let times = 1; times < 10; times++) {
     assert.equal(slow.raft.deadlineMs, NOW + times * TIMING.quorumMs)
@@ -45,7 +45,7 @@ test('6.2: a new leader that nobody acknowledges steps down, later where its fol
   assert.equal(gone.raft.role, 'follower')
 })
 
-test('6.2: the time without a quorum counts from its loss, whoever else goes', () => {
+test('6.2: the check-quorum timeout counts from the loss of the quorum, even if more nodes go down', () => {
   const single = leader({ voters: 5 })
   for (const from of [2, 3]) single.receive(from, ACK)
   assert.equal(single.raft.deadlineMs, Infinity)
@@ -54,7 +54,7 @@ test('6.2: the time without a quorum counts from its loss, whoever else goes', (
   assert.equal(single.raft.deadlineMs, NOW + 10 + TIMING.quorumMs)
 })
 
-test('3.10: a transfer is called off by its own time, not by another deadline or another node', () => {
+test('3.10: a transfer is aborted by its own timeout, not by another deadline or another node', () => {
   const single = leader()
   transfer(single, 2)
   defers(single, 3)
@@ -66,7 +66,7 @@ test('3.10: a transfer is called off by its own time, not by another deadline or
   assert.equal(single.raft.acceptsAppends, true)
 })
 
-test('3.10: the successor is told once it holds everything, and that once', () => {
+test('3.10: the target gets TimeoutNow exactly once, when it has caught up', () => {
   const single = leader()
   single.receive(3, ACK)
   assert.deepEqual(single.raft.commit, at(2, 6))
@@ -75,20 +75,20 @@ test('3.10: the successor is told once it holds everything, and that once', () =
   assert.deepEqual(kinds(single.receive(3, ACK)), [])
 })
 
-test('3.10: the successor is told once everything is committed', () => {
+test('3.10: the target gets TimeoutNow only once everything is committed', () => {
   const single = leader({ voters: 5 })
   transfer(single, 2)
   assert.deepEqual(kinds(single.receive(2, ACK)), [], 'two of five hold it')
   assert.deepEqual(kinds(single.receive(3, ACK)), ['timeout-now to 2'])
 })
 
-test('3.10: an urgent transfer waits for the successor alone', () => {
+test('3.10: an urgent transfer waits only for the target to catch up', () => {
   const single = leader({ voters: 5 })
   assert.deepEqual(kinds(transfer(single, 2, true)), [], 'it does not hold the start of the epoch')
   assert.deepEqual(kinds(single.receive(2, ACK)), ['timeout-now to 2'])
 })
 
-test('who deferred is asked again in its time, whoever else defers later', () => {
+test('a deferring follower is retried on time, even if another defers later', () => {
   const single = leader()
   defers(single, 2)
   defers(single, 3, NOW + TIMING.deferMs / 2)
@@ -97,7 +97,7 @@ test('who deferred is asked again in its time, whoever else defers later', () =>
   assert.equal(isAsked(single, 2), true)
 })
 
-test('who deferred is not asked before its time because something else is due', () => {
+test('a deferring follower is not retried early because of another deadline', () => {
   const single = leader()
   transfer(single, 2)
   const laterMs = NOW + TIMING.transferMs - 1
@@ -109,21 +109,21 @@ test('who deferred is not asked before its time because something else is due', 
   assert.equal(isAsked(single, 3), true)
 })
 
-test('who deferred and says that it is there now is asked at once', () => {
+test('a deferring follower that reports it is available is retried immediately', () => {
   const single = leader()
   defers(single, 2)
   single.up(2)
   assert.equal(isAsked(single, 2), true)
 })
 
-test('R10: a log start that a follower has is taken once what lies below it is committed here', () => {
+test("R10: a follower's log start offset is adopted once the leader has committed up to it", () => {
   const single = leader()
   const ahead = { ...ACK, durable: at(1, 5), accepted: at(1, 5), logStart: asOffset(4) }
   assert.deepEqual(single.receive(2, ahead).log, [], 'nothing is committed yet')
   assert.deepEqual(single.receive(3, ACK).log, [{ kind: 'advance-log-start', offset: 4 }])
 })
 
-test('R5, R10: a log start that a replica had before it was damaged counts no more', () => {
+test('R5, R10: a log start offset that a replica reported before it was damaged no longer counts', () => {
   const single = leader()
   const moved = { ...ACK, logStart: asOffset(4) }
   single.receive(2, moved)
@@ -132,7 +132,7 @@ test('R5, R10: a log start that a replica had before it was damaged counts no mo
   assert.equal(single.raft.logStartOnMajority(asOffset(4)), 0)
 })
 
-test('R5, R10: an install says neither commit nor round: both are said after it, said before or not', () => {
+test('R5, R10: the commit and the round are resent after an install, which carries neither', () => {
   for (const suspects of [false, true]) {
     const single = new Single({ voters: 5, logStart: 6 }).lead()
     single.sync()
@@ -153,7 +153,7 @@ test('R5, R10: an install says neither commit nor round: both are said after it,
   }
 })
 
-test('6.2: what still comes of a follower that is down does not make it reachable', () => {
+test('6.2: a late message from a follower that is down does not make it reachable', () => {
   const single = leader()
   for (const follower of [2, 3]) goes(single, follower)
   const empty = { end: at(-1, 0), epochs: [], logStart: asOffset(0) }

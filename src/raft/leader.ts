@@ -1,5 +1,5 @@
-// What a leader does besides counting: steps down without a quorum (thesis 6.2), transfers leadership (thesis 3.10), retries
-// followers that deferred, tells suspect replicas that they have healed (law R5), and drives changes of voters (law R7).
+// The leader's duties apart from progress tracking: it steps down without a quorum (thesis 6.2), transfers leadership (thesis 3.10),
+// retries followers that deferred, tells suspects that they have healed (law R5), and drives changes of voters (law R7).
 
 import { asOffset, type NodeId } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
@@ -12,7 +12,10 @@ import type { Replica } from './replica.ts'
 import type { RaftTiming } from './timing.ts'
 import { VoterChange } from './voter-change.ts'
 
-/** How much longer a leader waits for followers that can be reached: their disks may be slow, and another leader's would be too. */
+/**
+ * The factor by which the check-quorum timeout grows while followers are reachable. Their disks may be slow, which a new leader would
+ * not fix.
+ */
 const REACHABLE_PATIENCE = 10
 
 interface Transfer {
@@ -34,7 +37,7 @@ export interface LeaderOptions<B extends BatchRef> {
   readonly nowMs: number
 }
 
-/** How a leadership ends by the leader's own decision. */
+/** The ways in which a leader ends its own leadership. */
 export type LeaderExit =
   | { readonly kind: 'step-down' }
   /** Campaign at once, and on winning begin the next epoch with these voters. */
@@ -43,20 +46,20 @@ export type LeaderExit =
 export class RaftLeader<B extends BatchRef> {
   readonly tracker: ProgressTracker<B>
   readonly #change: VoterChange<B>
-  /** Set until the commit of a joint start that this leader introduced: the log end before it, and when it is withdrawn. */
+  /** Set until a joint start that this leader introduced commits: the log end before that start, and the deadline for withdrawing it. */
   #introduced: { readonly after: Position; readonly untilMs: number } | undefined
   readonly #replica: Replica<B>
   readonly #timing: RaftTiming
   #transfer: Transfer | undefined
-  /** Without a quorum: steps down then … */
+  /** The check-quorum deadline, at which a leader without a quorum steps down. Infinity while it has a quorum. */
   #quorumUntilMs = Infinity
-  /** … or, while a majority can be reached and has only not answered yet, then. */
+  /** The extended deadline, which applies while a majority is reachable but has not yet responded. */
   #answersUntilMs = Infinity
   #deferredUntilMs = Infinity
-  /** The greatest log start that any replica has acknowledged (law R10): an earlier leader decided it. */
+  /** The highest log start offset that any replica has acknowledged, which an earlier leader must have set (law R10). */
   #logStartHeard = asOffset(0)
 
-  /** Created before the epoch start is appended. */
+  /** Must be called before the epoch start is appended. */
   constructor({ replica, voters, learners, up, timing, mayLead, nowMs }: LeaderOptions<B>) {
     this.#replica = replica
     this.#timing = timing
@@ -104,8 +107,9 @@ export class RaftLeader<B extends BatchRef> {
   }
 
   /**
-   * A joint start that this leader introduced and never committed is removed from its log, or it could not be elected without the new
-   * set. Only this leader could have counted its own copy, and it has not: the result is that of a crash before the start was synced.
+   * Steps down. An uncommitted joint start that this leader introduced is truncated, because otherwise this replica could not be
+   * elected without the new set. That is safe because only this leader could have counted its own copy, and it has not: the result
+   * equals a crash before the start was synced.
    */
   #stepDown(): LeaderExit {
     if (this.#introduced !== undefined) this.#replica.cut(this.#introduced.after)
@@ -143,7 +147,7 @@ export class RaftLeader<B extends BatchRef> {
   mismatched(from: NodeId, message: AppendMismatch, nowMs: number): void {
     const { log } = this.#replica
     if (message.logStart <= log.end.offset) {
-      // A log can't be reset below its own start; what lies below a log start is committed, whether this replica knew it or not.
+      // Adopt the follower's log start offset, because its log cannot be reset below it. Everything below a log start offset is committed.
       this.#replica.setCommit(log.before(message.logStart))
       this.#replica.advanceLogStart(message.logStart)
     }
@@ -157,7 +161,7 @@ export class RaftLeader<B extends BatchRef> {
     this.#deferredUntilMs = Math.min(this.#deferredUntilMs, nowMs + this.#timing.deferMs)
   }
 
-  /** Something was acknowledged, or became durable here. */
+  /** Advances the commit and everything that waits for it. Called after an acknowledgement or a local sync. */
   advance(nowMs: number): void {
     const { out, term } = this.#replica
     const committed = this.tracker.committed()
@@ -173,7 +177,7 @@ export class RaftLeader<B extends BatchRef> {
     this.#change.progressed(nowMs)
   }
 
-  /** To a voter that can be reached and is not suspect; otherwise nothing happens. It takes precedence over a change of voters. */
+  /** Starts a leadership transfer, cancelling any change of voters. Does nothing unless the target is a reachable, non-suspect voter. */
   transfer({ to, urgent = false, nowMs }: Extract<RaftEvent<B>, { kind: 'transfer' }>): void {
     const follower = this.tracker.follower(to)
     if (follower?.isVoter !== true || follower.state === 'down' || follower.suspect) return
@@ -188,7 +192,7 @@ export class RaftLeader<B extends BatchRef> {
     const { log, out, term, commit } = this.#replica
     const match = this.tracker.follower(transfer.to)?.match
     if (match === undefined || comparePositions(match, log.end) < 0) return
-    // What is committed here is answered here; what is not would be answered as unknown.
+    // Wait for pending appends to commit, because otherwise their clients would get an indeterminate result.
     if (!transfer.urgent && comparePositions(commit, log.end) < 0) return
     transfer.told = true
     out.send(transfer.to, { kind: 'timeout-now', term })

@@ -1,5 +1,5 @@
-// Readers may begin at the log start; the bytes of each replica may begin later, where they will. A replica that let go of some still
-// leads, votes, and knows every epoch since the log start.
+// Tests of replicas whose local start is above the log start offset. A replica that has deleted local data still leads, votes and
+// knows every epoch since the log start offset.
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
@@ -8,7 +8,7 @@ import { Cluster } from './testing/cluster.ts'
 import { lead, ledByFirst } from './testing/scripts.ts'
 import { APPEND, at, kinds, Single, term } from './testing/single.ts'
 
-/** Node 3 has nothing of what was written; node 2 leads epoch 2 and has only the last bytes, node 1 has all of them. */
+/** Node 1 has all records, node 2 leads epoch 2 with only the latest records on disk, and node 3 has none. */
 function apart(): Cluster {
   const cluster = ledByFirst(new Cluster({ voters: 3 }))
   cluster.isolate(3)
@@ -27,7 +27,7 @@ function apart(): Cluster {
   return cluster
 }
 
-test('a follower behind the bytes of its leader begins where those do, and readers where they could: message by message', () => {
+test("a follower behind the leader's local start is installed there and keeps the log start offset", () => {
   const cluster = apart()
   cluster.trace.length = 0
   cluster.connect(2, 3)
@@ -51,7 +51,7 @@ test('a follower behind the bytes of its leader begins where those do, and reade
   assert.deepEqual(third!.batches, second!.batches)
 })
 
-test('a follower that has the bytes keeps them, wherever those of its leader begin', () => {
+test("a follower keeps its local records, wherever the leader's local start is", () => {
   const leader = new Single().lead()
   leader.sync()
   leader.local = { ...leader.local, localStart: asLocalStart(5) }
@@ -79,7 +79,7 @@ test('a follower that has the bytes keeps them, wherever those of its leader beg
   assert.deepEqual(kinds(shorter.sync()), ['ack to 2'])
 })
 
-test('votes compare ends, and tell where readers may begin', () => {
+test('votes compare log ends and carry the log start offset', () => {
   const voter = new Single({ logStart: 1, localStart: 5 })
   const request = { kind: 'vote', term: term(2), candidacy: 7 } as const
   assert.deepEqual(kinds(voter.receive(2, { ...request, end: at(1, 5) })), ['vote-refusal to 2'])
@@ -93,7 +93,7 @@ test('votes compare ends, and tell where readers may begin', () => {
   assert.equal(leader.raft.appendFields.logStart, 1)
 })
 
-test('R5: what went from the disk was committed: it is never cut, but given up by a suspect that outlived it', () => {
+test('R5: records below the local start are never truncated, only discarded by a suspect after accepted loss', () => {
   const outlived = { ...APPEND, term: term(1_000_001), prev: at(1, 2) }
   const starts = [{ epoch: outlived.term, start: asOffset(2) }]
   const whole = new Single({ localStart: 4 })
@@ -104,7 +104,7 @@ test('R5: what went from the disk was committed: it is never cut, but given up b
   assert.deepEqual([suspect.raft.logStart, suspect.raft.end], [0, at(1, 0)])
 })
 
-test('a new leader that knows no commit yet still names the epoch at its log start', () => {
+test('a new leader with no known commit still sends the epoch at its log start offset', () => {
   const single = new Single().lead()
   assert.ok(single.raft.commit.epoch < 1)
   assert.deepEqual(single.raft.startPlan(single.local).keep, at(1, 0))

@@ -1,4 +1,4 @@
-// What a log holds, and what two logs share (law R1).
+// Tests of which positions a log holds, and of the common prefix of two logs (law R1).
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
@@ -19,7 +19,7 @@ const logView = (logStart = 0): LogView<BatchRef> =>
     firstVoters(3),
   )
 
-test('R1: a log holds a position if it has the epoch and that reaches there', () => {
+test('R1: a log holds a position if it has the epoch and the epoch extends to the offset', () => {
   const log = logView()
   const held = [at(-1, 0), at(1, 0), at(1, 6), at(2, 6), at(4, 6), at(4, 9)]
   const others = [at(-1, 1), at(1, 7), at(2, 5), at(2, 7), at(3, 6), at(4, 5), at(4, 10), at(5, 9)]
@@ -28,7 +28,7 @@ test('R1: a log holds a position if it has the epoch and that reaches there', ()
   assert.ok(!logView(3).holds(at(-1, 0)), 'a log that begins later can not tell')
 })
 
-test('R1: a truncation takes the starts of later epochs with it', () => {
+test('R1: a truncation removes the starts of later epochs', () => {
   const log = logView()
   log.truncate(at(2, 6))
   assert.deepEqual(log.end, at(2, 6))
@@ -36,7 +36,7 @@ test('R1: a truncation takes the starts of later epochs with it', () => {
   assert.deepEqual(log.takeOps(), [{ kind: 'truncate', to: at(2, 6) }])
 })
 
-test('3.5: what two logs have in common is found by their epochs', () => {
+test('3.5: the common prefix of two logs is found from their epochs', () => {
   const common = (end: Position, epochs: readonly EpochStart[]): Position | undefined =>
     logView().commonWith({ end, epochs, logStart: asOffset(0) })
   assert.deepEqual(common(at(4, 7), [start(1, 0), start(2, 6), start(4, 6)]), at(4, 7))
@@ -46,7 +46,7 @@ test('3.5: what two logs have in common is found by their epochs', () => {
   assert.deepEqual(common(at(3, 9), [start(3, 0)]), at(-1, 0), 'nothing but the beginning')
 })
 
-test('R10: of logs that begin later not even the beginning is common', () => {
+test('R10: logs that start above offset 0 may have no common position', () => {
   const empty = { end: at(-1, 0), epochs: [] }
   assert.equal(logView(3).commonWith({ ...empty, logStart: asOffset(0) }), undefined)
   const other = { end: at(3, 9), epochs: [start(3, 4)], logStart: asOffset(5) }

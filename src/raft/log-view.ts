@@ -1,6 +1,6 @@
-// The shape of the log as consensus sees it: epochs, start and end, no bytes. It moves together with the operations that it
-// hands to the driver, so that the log and this view never differ. Where this replica's own bytes begin is no part of it: what
-// lies between the log start and there is in the log all the same, and its epochs are known.
+// The Raft core's view of the log: epochs, start and end, but no records. Every change also queues the matching operation for the
+// driver, so the log and this view never diverge. The view ignores the local start: records between the log start offset and the
+// local start are still part of the log, and their epochs are known.
 
 import { assert } from '../base/assert.ts'
 import { asOffset, type LeaderEpoch, type LocalStart, type Offset } from '../base/brand.ts'
@@ -56,13 +56,13 @@ export class LogView<B extends BatchRef> {
     return start?.voters ?? this.#initialVoters
   }
 
-  /** The least position at the offset: before every epoch start that lies there. */
+  /** Returns the lowest position at `offset`, which precedes every epoch start at that offset. */
   before(offset: Offset): Position {
     const epoch = this.#epochs.entries.findLast(({ start }) => start < offset)?.epoch ?? NO_EPOCH
     return { epoch, offset }
   }
 
-  /** Law R1. The position before everything is in every log that still begins at 0. */
+  /** Whether the log contains the position (law R1). Every log that still starts at 0 contains the position before all entries. */
   holds(position: Position): boolean {
     if (position.epoch === this.#end.epoch) {
       if (position.offset >= this.#end.offset) return position.offset === this.#end.offset
@@ -77,13 +77,13 @@ export class LogView<B extends BatchRef> {
     return this.#epochs.entries.findLast((entry) => entry.epoch <= epoch)?.epoch === epoch
   }
 
-  /** Where the epoch ends here; where its successor starts, or the log end. For NO_EPOCH: where the first epoch starts. */
+  /** Returns the end offset of an epoch: the next epoch's start, or the log end. For NO_EPOCH, that is the start of the first epoch. */
   endOf(epoch: LeaderEpoch): Offset {
     if (epoch === this.#end.epoch) return this.#end.offset
     return this.#epochs.entries.find((entry) => entry.epoch > epoch)?.start ?? this.#end.offset
   }
 
-  /** The starts that follow the position without a byte between, up to that of `epochMax`. */
+  /** Returns the epoch starts that directly follow the position at the same offset, up to epoch `epochMax`. */
   startsAfter({ epoch, offset }: Position, epochMax = this.#end.epoch): readonly EpochStart[] {
     if (epoch === this.#end.epoch) return NO_STARTS
     return this.#epochs.entries.filter(
@@ -116,12 +116,12 @@ export class LogView<B extends BatchRef> {
     this.#addOp({ kind: 'start-epoch', epoch, ...configured })
   }
 
-  /** Batches of the last epoch, from a leader of that epoch. */
+  /** Appends batches of the log's last epoch, received from the leader. */
   append(batches: readonly B[]): void {
     const first = batches[0]
     const last = batches.at(-1)
     assert(first !== undefined && last !== undefined, 'an append without a batch')
-    // The first batch after an install may be the one inside of which the log starts.
+    // The first batch after an install may straddle the log start offset.
     assert(
       first.baseOffset >= this.#end.offset ||
         (this.#end.offset === this.#logStart && first.nextOffset > this.#logStart),
@@ -131,7 +131,7 @@ export class LogView<B extends BatchRef> {
     this.#addOp({ kind: 'append', batches })
   }
 
-  /** The driver's own append, already in the log. */
+  /** Records an append that the driver has already made to the leader's log. */
   appended(end: Position): void {
     assert(end.epoch === this.#end.epoch, () => `an append of ${end.epoch} in ${this.#end.epoch}`)
     assert(end.offset > this.#end.offset, () => `an append that ends at ${end.offset}`)

@@ -1,10 +1,10 @@
-// A new leader whose only follower gets a long install.
+// Tests a new leader whose only follower needs a long install.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, asOffset } from '../base/brand.ts'
 import { at, NOW, Single, term } from './testing/single.ts'
 
-test('a leader whose only follower is being sent an install stays', () => {
+test('a leader does not step down while its only follower is receiving an install', () => {
   const single = new Single({ logStart: 4 })
   single.lead()
   single.step({ kind: 'peer-down', peer: asNodeId(3), nowMs: NOW })
@@ -14,6 +14,6 @@ test('a leader whose only follower is being sent an install stays', () => {
   single.receive(2, { kind: 'mismatch', term: term(2), prev: at(1, 6), ...empty })
   const plan = single.next(2)
   assert.equal(plan?.kind, 'install')
-  // Its pieces are on their way; the driver says `sent` with the last.
+  // The install's chunks are in flight. The driver calls `sent` only with the last one.
   assert.equal(single.raft.deadlineMs, Infinity, 'it would resign, and the install begin anew')
 })

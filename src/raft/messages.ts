@@ -1,23 +1,23 @@
-// What the members of one group say to each other. A message that promises something (a vote, an acknowledgement) is a
-// `Promised` type: it can only be made from a proof that what it promises is durable (law R2, `durability.ts`).
+// The messages between the replicas of a Raft group. Votes and acknowledgements have a `Promised` type, which can be created only
+// once what they promise is durable (law R2, `durability.ts`).
 
 import type { LeaderEpoch, Offset } from '../base/brand.ts'
 import type { EpochStart } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
 
-/** A record batch as consensus sees it: what lies inside is the driver's. */
+/** The offsets of a record batch. The Raft core does not look at its contents. */
 export interface BatchRef {
   readonly baseOffset: Offset
-  /** The offset after it. In a compacted log the next batch may begin later. */
+  /** The offset after the batch. In a compacted log, the next batch may begin later. */
   readonly nextOffset: Offset
 }
 
-/** Would you vote for me in `term`? (thesis 9.6). Changes nothing at the voter. */
+/** Asks whether the receiver would vote for the sender in `term` (thesis 9.6). It changes no state at the receiver. */
 export interface PreVoteRequest {
   readonly kind: 'pre-vote'
   /** The term that the sender would begin. */
   readonly term: LeaderEpoch
-  /** Its accepted end. */
+  /** The sender's accepted log end. */
   readonly end: Position
 }
 
@@ -35,7 +35,7 @@ export interface VoteRequest {
   readonly kind: 'vote'
   readonly term: LeaderEpoch
   readonly end: Position
-  /** Drawn at random: a candidate that was damaged may ask a second time in a term without knowing (law R5). */
+  /** A random id of this candidacy, because a damaged candidate may unknowingly campaign twice in one term (law R5). */
   readonly candidacy: number
 }
 
@@ -43,9 +43,9 @@ export interface VoteRequest {
 export interface VoteGrant {
   readonly kind: 'vote-grant'
   readonly term: LeaderEpoch
-  /** As it was asked: the vote is for that candidacy alone. */
+  /** Echoed from the request. The vote counts only for that candidacy. */
   readonly candidacy: number
-  /** Where readers may begin, as the voter knows it: a new leader takes the greatest (law R10). */
+  /** The voter's log start offset. A new leader adopts the highest (law R10). */
   readonly logStart: Offset
 }
 
@@ -67,9 +67,9 @@ export interface AppendRequest<B extends BatchRef> {
   /** The leader's commit. */
   readonly commit: Position
   readonly logStart: Offset
-  /** Wants an answer even where nothing new became durable. */
+  /** Requests a response even if nothing new became durable. */
   readonly probe: boolean
-  /** Counts the leader's confirmations (law R5); the answer gives it back. */
+  /** The leader's confirmation round for healing suspects (law R5). The acknowledgement echoes it. */
   readonly round: number
 }
 
@@ -78,71 +78,77 @@ export interface AppendAck {
   readonly kind: 'ack'
   readonly term: LeaderEpoch
   readonly durable: Position
-  /** Verified against this leader in this term, perhaps not durable yet. */
+  /** The end of the prefix verified against this leader in this term. It may not be durable yet. */
   readonly accepted: Position
-  /** Durable too. */
+  /** The sender's durable log start offset. */
   readonly logStart: Offset
   readonly round: number
-  /** Law R5: acknowledges what it holds, but must not be counted. */
+  /** The sender is a suspect: it reports its position, but must not count towards a quorum (law R5). */
   readonly suspect: boolean
-  /** Law R10: its log was begun anew, durably, by this leader's install with that `tombstonesRemovedBelow`; 0: it was not. */
+  /**
+   * The `tombstonesRemovedBelow` of the install with which this leader durably reset the sender's log, or 0 if there was none (law
+   * R10).
+   */
   readonly begunBelow: Offset
 }
 
-/** The log does not hold `prev`. With its epochs the leader finds the common position at once. */
+/** Rejects an append because the log does not hold `prev`. The epoch table lets the leader find the common position in one round trip. */
 export interface AppendMismatch {
   readonly kind: 'mismatch'
   readonly term: LeaderEpoch
-  /** As it was asked. */
+  /** Echoed from the request. */
   readonly prev: Position
   readonly end: Position
   readonly epochs: readonly EpochStart[]
   readonly logStart: Offset
 }
 
-/** Nothing was taken, for a reason that passes (a full disk). */
+/** Rejects an append for a transient reason, such as a full disk. */
 export interface AppendDeferred {
   readonly kind: 'deferred'
   readonly term: LeaderEpoch
 }
 
 /**
- * The follower's log ends below the leader's bytes, or shares nothing above their start, or ends where the leader's has no tombstones
- * any more: begin anew where the leader can go on (law R10).
+ * InstallSnapshot: resets the follower's log to a point from which the leader can replicate (law R10). It is sent if that log ends
+ * below the leader's local start, has nothing in common above it, or ends where the leader has removed tombstones.
  */
 export interface InstallRequest {
   readonly kind: 'install'
   readonly term: LeaderEpoch
   readonly logStart: Offset
-  /** Where the follower's log is to go on, and what the leader sends it next. At or above the log start; what lies below is committed. */
+  /**
+   * The offset at which the follower's log and replication continue. It is at or above the log start offset, and everything below is
+   * committed.
+   */
   readonly begin: Offset
-  /** From the one in force at the log start to the one in force at `begin`. */
+  /** The epoch starts from the epoch at the log start offset to the epoch at `begin`. */
   readonly epochs: readonly EpochStart[]
-  /** A log that holds this position of the leader's lacks nothing, and stays. At or above `begin`; committed. */
+  /** A follower whose log holds this position keeps its log. The position is committed, and at or above `begin`. */
   readonly keep: Position
-  /** The leader's. What the follower gets has none of these tombstones, so they count as removed by the follower too. */
+  /** The leader's value. The follower adopts it, because the records that it will receive lack those tombstones. */
   readonly tombstonesRemovedBelow: Offset
-  /** What the state machine must know of what lies below `begin`; undefined: nothing. */
+  /** The snapshot that gives the state machine the effect of the records below `begin`, or undefined if it needs none. */
   readonly snapshot: SnapshotPart | undefined
 }
 
 /**
- * A piece of a state machine's snapshot, taken at a committed position at or above the install's `begin`. The driver's affair: it
- * gathers the pieces, and the core is given the install when the whole snapshot is durable.
+ * A chunk of a state machine snapshot, taken at a committed position at or above the install's `begin`. The driver collects the
+ * chunks, and passes the install to the core once the whole snapshot is durable.
  */
 export interface SnapshotPart {
   readonly at: Position
   readonly totalBytes: number
-  /** Where the piece begins; it goes as far as the message. */
+  /** The byte offset of this chunk in the snapshot. The chunk extends to the end of the message. */
   readonly from: number
 }
 
-/** Law R5: a suspect replica that durably holds `at` is whole again. */
+/** Tells a suspect that it is healed, provided that it durably holds `at` (law R5). */
 export interface ClearRequest {
   readonly kind: 'clear'
   readonly term: LeaderEpoch
   readonly at: Position
-  /** That the leader began when it met the replica: it is about that return, and no later one. */
+  /** The round that the leader started when the suspect returned. The request applies only to that return, not to a later one. */
   readonly round: number
 }
 
@@ -152,13 +158,13 @@ export interface TimeoutNow {
   readonly term: LeaderEpoch
 }
 
-/** The sender's term is over. */
+/** Tells the receiver that a higher term exists, so its own term is over. */
 export interface HigherTerm {
   readonly kind: 'higher-term'
   readonly term: LeaderEpoch
 }
 
-/** May leave at once. */
+/** A message that may be sent immediately, without waiting for a sync. */
 export type FreeMessage<B extends BatchRef> =
   | PreVoteRequest
   | PreVoteReply
@@ -171,7 +177,7 @@ export type FreeMessage<B extends BatchRef> =
   | TimeoutNow
   | HigherTerm
 
-/** May leave only once what they promise is durable. */
+/** A message that may be sent only once what it promises is durable. */
 export type PromiseMessage = VoteRequest | VoteGrant | AppendAck
 
 export type Message<B extends BatchRef = BatchRef> = FreeMessage<B> | PromiseMessage

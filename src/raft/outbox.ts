@@ -1,5 +1,5 @@
-// What one step asks for, collected while it runs. A step that asks for nothing costs no object: most acknowledgements of
-// a busy group only say that followers may be sent more.
+// Collects the effects of one step. A step without effects allocates nothing, which matters because most acknowledgements in a busy
+// group only allow the leader to send more.
 
 import type { NodeId } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
@@ -9,7 +9,7 @@ import type { BatchRef, FreeMessage } from './messages.ts'
 
 export class Outbox<B extends BatchRef> {
   #hardState: HardState | undefined
-  /** Usually there is one at most, and an empty array that grows reserves 17 elements. */
+  /** Allocated lazily, because there is usually at most one message and pushing onto an empty array reserves 17 elements. */
   #send: Outgoing<B>[] | undefined
   #committed: Position | undefined
   #roleChanged = false
@@ -33,7 +33,7 @@ export class Outbox<B extends BatchRef> {
     this.#roleChanged = true
   }
 
-  /** Always comes with an operation on the log. */
+  /** Always accompanied by a log operation in the same step. */
   votersChanged(): void {
     this.#votersChanged = true
   }

@@ -1,5 +1,5 @@
-// Law R5: a suspect was healed up to what was committed, and then that was accepted as lost (decision 0023). It alone may give up what
-// it knows to be committed.
+// Tests a suspect that had caught up to the commit before those entries were accepted as lost (law R5, decision 0023). Only such a
+// replica may discard entries that it knows to be committed.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import { asOffset } from '../base/brand.ts'
 import type { AppendRequest, BatchRef } from './messages.ts'
 import { APPEND, at, batch, kinds, Single, term } from './testing/single.ts'
 
-/** It holds what is committed up to 6, as the leader of epoch 1 said. */
+/** Returns a replica whose log the leader of epoch 1 has committed up to offset 6. */
 function committedUpTo6({ suspect }: { readonly suspect: boolean }): Single {
   const single = new Single({ suspect })
   single.receive(2, { ...APPEND, commit: at(1, 6) })
@@ -15,7 +15,7 @@ function committedUpTo6({ suspect }: { readonly suspect: boolean }): Single {
   return single
 }
 
-/** Of a leader of that epoch whose log has but four records of epoch 1. */
+/** An append from a leader of `epoch` whose log has only four records of epoch 1. */
 const shorter = (epoch: number): AppendRequest<BatchRef> => ({
   ...APPEND,
   term: term(epoch),
@@ -23,7 +23,7 @@ const shorter = (epoch: number): AppendRequest<BatchRef> => ({
   starts: [{ epoch: term(epoch), start: asOffset(4) }],
 })
 
-test('a suspect that holds more than was left begins anew, and comes to have what the leader has', () => {
+test("a suspect that holds more than survived the loss discards its log and converges on the leader's", () => {
   const epoch = 1_000_001
   const single = committedUpTo6({ suspect: true })
   assert.deepEqual(kinds(single.receive(3, shorter(epoch))), ['mismatch to 3'])
@@ -34,7 +34,7 @@ test('a suspect that holds more than was left begins anew, and comes to have wha
   assert.deepEqual([single.raft.end, single.raft.commit], [at(epoch, 4), at(epoch, 4)])
 })
 
-test('a replica that is whole gives up nothing that is committed, nor does a suspect where no loss was accepted', () => {
+test('committed entries are never discarded by a healthy replica, or by a suspect without accepted loss', () => {
   const refused = /truncation to \(1, 4\), below the commit \(1, 6\)/
   const whole = committedUpTo6({ suspect: false })
   assert.throws(() => whole.receive(3, shorter(1_000_001)), refused)

@@ -1,4 +1,4 @@
-// When a leader has nothing left to send but its commit, which may then wait for the next records.
+// Tests `hasSentAllButCommit`, which lets a leader delay sending its commit position until the next records.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -22,7 +22,7 @@ const CHANGES: Readonly<Record<string, (single: Single) => unknown>> = {
 }
 
 for (const [name, change] of Object.entries(CHANGES)) {
-  test(`${name} is pending until every follower was sent it`, () => {
+  test(`${name} is pending until it has been sent to every follower`, () => {
     const single = leader()
     change(single)
     for (const follower of [2, 3]) {
@@ -33,7 +33,7 @@ for (const [name, change] of Object.entries(CHANGES)) {
   })
 }
 
-test('nothing is pending for a follower that is down, and a probe is when it returns', () => {
+test('nothing is pending for a follower that is down, but a probe is once it returns', () => {
   const single = leader()
   single.step({ kind: 'peer-down', peer: asNodeId(3), nowMs: NOW })
   assert.equal(single.raft.hasSentAllButCommit, true)

@@ -1,6 +1,6 @@
-// One leader in one epoch: what each follower holds, what is committed, and which suspects have healed. Only acknowledgements of the
-// leader's own epoch commit (law R2; thesis 3.6.2), and the leader counts itself by the same test as everyone else. Learners have
-// progress too, but count in no quorum.
+// Tracks replication for one leader in one epoch: each follower's progress, the commit position, and which suspects have healed. Only
+// acknowledgements in the leader's own epoch advance the commit (law R2; thesis 3.6.2), and the leader counts itself under the same
+// rule. Learners are tracked too, but count in no quorum.
 
 import { assert } from '../base/assert.ts'
 import { type LeaderEpoch, type NodeId, type Offset } from '../base/brand.ts'
@@ -18,10 +18,10 @@ export class ProgressTracker<B extends BatchRef> {
   readonly #replica: Replica<B>
   readonly #up: ReadonlySet<NodeId>
   readonly #followers = new Map<NodeId, Progress>()
-  /** Grows each time a suspect replica appears; confirmations count from the round that it caused. */
+  /** Incremented each time a suspect appears. Only responses to that round or a later one help to heal that suspect. */
   #round = 0
 
-  /** Created before the epoch start is appended, because followers most likely agree with the log up to there. */
+  /** Must be called before the epoch start is appended, because followers most likely match the log up to that point. */
   constructor(replica: Replica<B>, voters: VoterSet, up: ReadonlySet<NodeId>) {
     this.epoch = replica.term
     this.voters = voters
@@ -67,7 +67,7 @@ export class ProgressTracker<B extends BatchRef> {
     return this.#ownEpoch(this.voters.reachedByQuorum(this.#matchOf, comparePositions))
   }
 
-  /** Law R10: a majority of each set has durably moved its log start to here. */
+  /** Returns the highest log start offset that a majority of each set has made durable (law R10). */
   logStartOnMajority(own: Offset): Offset {
     return this.#logStartOn(this.voters, own)
   }
@@ -87,7 +87,7 @@ export class ProgressTracker<B extends BatchRef> {
     return this.voters.hasQuorum(this.#follows)
   }
 
-  /** Enough voters that may be counted can be reached, whether they have answered or not. */
+  /** Whether a quorum of non-suspect voters is reachable, even if they have not responded yet. */
   get reachesQuorum(): boolean {
     return this.voters.hasQuorum((node) => this.#isReachable(node))
   }
@@ -129,7 +129,7 @@ export class ProgressTracker<B extends BatchRef> {
     const follower = this.#followers.get(node)
     if (follower === undefined) return
     follower.up()
-    // It may have been damaged again: what was confirmed for its last return says nothing about this one.
+    // The suspect may have been damaged again, so the confirmations for its previous return no longer count.
     if (follower.suspicion !== undefined) follower.meetSuspect(++this.#round)
   }
 
@@ -156,7 +156,7 @@ export class ProgressTracker<B extends BatchRef> {
     const suspicion = follower.suspicion ?? follower.meetSuspect(++this.#round)
     if (comparePositions(durable, suspicion.match) > 0) {
       suspicion.match = durable
-      // It may have held too little when it was last told, so it is told again.
+      // The suspect may have been too far behind to accept the last clear request, so send another.
       suspicion.cleared = false
     }
     if (logStart > suspicion.logStart) suspicion.logStart = logStart
@@ -168,13 +168,14 @@ export class ProgressTracker<B extends BatchRef> {
     if (follower === undefined) return false
     const isEmpty = message.end.offset <= message.logStart
     if (isEmpty) {
-      // Whatever it held is lost, as if it had come back once more.
+      // The follower has lost its log, so treat this as a new return.
       follower.emptied()
       if (follower.suspicion !== undefined) follower.meetSuspect(++this.#round)
     }
-    // One that forgot its log forgot what it was asked, too: nothing else would come from it. One that is down is asked when it is up.
+    // Always handle an empty log, because that follower has forgotten the pending request and would send nothing else. A follower
+    // that is down is probed when it is up again.
     if (follower.state === 'down' || (!isEmpty && !follower.awaits(message.prev))) return false
-    // What it lacks may take long to send, and another leader would have to start over.
+    // Count the follower for check-quorum now, because catching up may take long and a new leader would have to start over.
     follower.follows = true
     const common = this.#replica.log.commonWith(message)
     if (common === undefined) follower.mustInstall()
@@ -183,9 +184,10 @@ export class ProgressTracker<B extends BatchRef> {
   }
 
   /**
-   * Law R5: the suspect replicas that have healed, each told once for what it says it holds. Every other voter has answered in this
-   * epoch since the replica came back, so no candidate of a later epoch holds a vote that the replica forgot. A majority of each set
-   * holds the commit without the replica, and the replica holds it too.
+   * Returns the suspects that have healed (law R5), each once per reported position. A suspect has healed when:
+   * - every other voter has responded in this epoch since it returned, so no candidate of a later epoch holds a vote that it forgot;
+   * - a majority of each set holds the commit without it; and
+   * - it holds that commit too.
    */
   clearances(): readonly Clearance[] {
     // No suspect has appeared in this epoch.
@@ -195,7 +197,7 @@ export class ProgressTracker<B extends BatchRef> {
       if (suspicion === undefined || suspicion.cleared) continue
       const at = suspicion.confirmed ?? this.#confirmedWithout(node, suspicion)
       if (at === undefined) continue
-      // A learner is always behind the commit while producers write. No commit of this epoch counts on it, so the first one will do.
+      // A learner always trails the commit under load. No commit in this epoch depends on it, so the first confirmed one suffices.
       if (!isVoter) suspicion.confirmed = at
       if (comparePositions(suspicion.match, at) < 0) continue
       if (suspicion.logStart < this.#replica.log.logStart) continue
@@ -206,7 +208,7 @@ export class ProgressTracker<B extends BatchRef> {
     return found ?? NO_CLEARANCES
   }
 
-  /** Law R5: every voter of both sets, other than the suspect, has answered that round. */
+  /** Whether every voter of both sets, other than the suspect, has responded to `round` (law R5). */
   hasSeenAllVoters(suspect: NodeId, round: number): boolean {
     for (const [node, follower] of this.#followers) {
       if (follower.isVoter && node !== suspect && follower.round < round) return false
@@ -221,7 +223,8 @@ export class ProgressTracker<B extends BatchRef> {
     return at !== undefined && comparePositions(at, this.#replica.commit) >= 0 ? at : undefined
   }
 
-  // The only voter without progress is the leader itself. The first two are fields, so that an acknowledgement allocates no closure.
+  // The only voter without a `Progress` is the leader itself. `#matchOf` and `#follows` are fields so that an acknowledgement
+  // allocates no closure.
 
   readonly #matchOf = (voter: NodeId): Position => this.#followers.get(voter)?.match ?? this.#ownMatch
 
@@ -245,7 +248,7 @@ export class ProgressTracker<B extends BatchRef> {
   }
 }
 
-/** The replica has healed if it holds `at`. */
+/** A suspect that is healed provided that it holds `at`. */
 export interface Clearance {
   readonly node: NodeId
   readonly at: Position

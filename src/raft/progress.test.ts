@@ -1,4 +1,4 @@
-// What a leader knows of a follower, where whole groups don't easily show it.
+// Unit tests of `Progress`, for cases that tests of whole groups rarely reach.
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
@@ -8,7 +8,7 @@ import { ACK, at } from './testing/single.ts'
 
 const sentWith = { commit: at(1, 0), logStart: asOffset(0), round: 0 }
 
-test('an acknowledgement that was on its way answers nothing that is still to be asked', () => {
+test('an acknowledgement already in flight does not answer a probe that has not been sent', () => {
   const progress = new Progress({ isVoter: true, up: true, next: at(1, 5) })
   progress.accepted(at(1, 3))
   assert.equal(progress.state, 'probe')
@@ -21,7 +21,7 @@ test('an acknowledgement that was on its way answers nothing that is still to be
   assert.equal(progress.state, 'probe', 'it is asked anew after a reconnect')
 })
 
-test('an answer from before a log reset is stale, unless the follower was down in between', () => {
+test('a response from before a log reset is stale, unless the follower was down in between', () => {
   const progress = new Progress({ isVoter: true, up: true, next: at(1, 5) })
   progress.begun(asOffset(4))
   assert.equal(progress.begun(asOffset(0)), false)
@@ -29,7 +29,7 @@ test('an answer from before a log reset is stale, unless the follower was down i
   assert.equal(progress.begun(asOffset(0)), true)
 })
 
-test('who defers is asked again where it was, and not before', () => {
+test('a deferring follower is probed at the same position, and only after it is resumed', () => {
   const progress = new Progress({ isVoter: true, up: true, next: at(1, 5) })
   progress.sent(at(1, 7), sentWith)
   progress.defer()
@@ -40,7 +40,7 @@ test('who defers is asked again where it was, and not before', () => {
   assert.equal(progress.waiting, undefined)
 })
 
-test('who is down is told nothing, whatever arrives late', () => {
+test('nothing is sent to a follower that is down, even after a late message', () => {
   const never = new Progress({ isVoter: true, up: false, next: at(1, 5) })
   const asked = new Progress({ isVoter: true, up: true, next: at(1, 5) })
   asked.sent(at(1, 7), sentWith)
@@ -54,7 +54,7 @@ test('who is down is told nothing, whatever arrives late', () => {
   }
 })
 
-test('what it holds already is not sent again, nor what is on its way', () => {
+test('entries that the follower holds or that are in flight are not resent', () => {
   const progress = new Progress({ isVoter: true, up: true, next: at(1, 5) })
   progress.sent(at(1, 6), sentWith)
   progress.accepted(at(1, 9))
@@ -64,7 +64,7 @@ test('what it holds already is not sent again, nor what is on its way', () => {
   assert.deepEqual(progress.next, at(1, 12))
 })
 
-test('a log that begins anew goes on from there, wherever the old one was taken to end', () => {
+test('after a log reset, replication continues from the reset position, regardless of the old `next`', () => {
   const progress = new Progress({ isVoter: true, up: true, next: at(1, 12) })
   progress.mustInstall()
   progress.sent(at(1, 9), sentWith)
@@ -72,7 +72,7 @@ test('a log that begins anew goes on from there, wherever the old one was taken 
   assert.deepEqual(progress.next, at(1, 9))
 })
 
-test('what was acknowledged as durable is not taken back by what was said before', () => {
+test('an older acknowledgement does not move the match position back', () => {
   const progress = new Progress({ isVoter: true, up: true, next: at(1, 5) })
   progress.durable({ ...ACK, durable: at(2, 9), logStart: asOffset(3) })
   progress.durable({ ...ACK, durable: at(2, 7), logStart: asOffset(1) })
@@ -80,7 +80,7 @@ test('what was acknowledged as durable is not taken back by what was said before
   assert.equal(progress.logStart, 3)
 })
 
-test('a mismatch is heeded if it is about what was asked', () => {
+test('a mismatch counts only if it answers the pending request', () => {
   const progress = new Progress({ isVoter: true, up: true, next: at(1, 5) })
   assert.equal(progress.awaits(at(1, 5)), false)
   progress.sent(at(1, 7), sentWith)
@@ -91,7 +91,7 @@ test('a mismatch is heeded if it is about what was asked', () => {
   assert.equal(progress.awaits(at(1, 9)), true)
 })
 
-test('R10: what still came of a process that is gone is no measure for the next one', () => {
+test("R10: a late message from a dead process does not make its successor's responses stale", () => {
   const progress = new Progress({ isVoter: true, up: true, next: at(1, 5) })
   progress.down()
   assert.equal(progress.begun(asOffset(3)), true)

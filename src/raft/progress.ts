@@ -1,8 +1,8 @@
-// What a leader knows of one follower, in one epoch.
+// The leader's view of one follower's replication progress in one epoch.
 //
-// Invariant: next ≤ the leader's end. `match` was acknowledged as durable and is never taken back, except from a suspect
-// replica (law R5) and from one that began its log anew (law R10: what it takes back is committed without it). `next` is
-// where the logs are taken to agree; while that is a guess (`probe`) it may lie on either side.
+// Invariant: `next` ≤ the leader's log end. `match` was acknowledged as durable and never moves back, except for a suspect (law R5)
+// or after a log reset (law R10; the discarded entries are committed without that replica). `next` is where the logs are assumed to
+// agree; in state `probe` it is a guess and may be too high or too low.
 
 import { assert } from '../base/assert.ts'
 import { asOffset, type Offset } from '../base/brand.ts'
@@ -11,11 +11,12 @@ import { NOTHING } from './durability.ts'
 import type { AppendAck } from './messages.ts'
 
 /**
- * - `down`: its node can't be reached; nothing is sent.
- * - `probe`: where the logs agree is not certain; one message at a time.
- * - `stream`: they agree at `next`; messages are pipelined.
- * - `install`: nothing in common above the start of the leader's bytes.
- * - `deferred`: it asked to be left alone for a while.
+ * The replication state of a follower:
+ * - `down`: its node is unreachable, so nothing is sent.
+ * - `probe`: the match point is uncertain, so one message is sent at a time.
+ * - `stream`: the logs agree at `next`, so messages are pipelined.
+ * - `install`: the logs have nothing in common above the leader's local start.
+ * - `deferred`: the follower asked the leader to back off.
  */
 export type ProgressState = 'down' | 'probe' | 'stream' | 'install' | 'deferred'
 
@@ -23,29 +24,35 @@ export class Progress {
   /** False for a learner, which counts in no quorum. It is fixed for the epoch. */
   readonly isVoter: boolean
   state: ProgressState
-  /** Everything before it was sent, or is held. */
+  /** The position to send from. Everything before it has been sent, or the follower already has it. */
   next: Position
-  /** Durable there, verified in this epoch; NOTHING before the first acknowledgement, and while it is suspect. */
+  /**
+   * The position that the follower has verified in this epoch and made durable. `NOTHING` before its first acknowledgement and while
+   * it is a suspect.
+   */
   match: Position = NOTHING
-  /** In `probe` and `install`: the position that was asked about; undefined: none yet. */
+  /** In `probe` and `install`, the position of the outstanding request. Undefined if none has been sent. */
   waiting: Position | undefined
-  /** With the last message; it counts for the follower as far as that went. */
+  /** The commit position sent with the last message. The follower applies it only up to the end of that message. */
   commitSent: Position = NOTHING
   logStartSent: Offset = asOffset(0)
-  /** Durable there. */
+  /** The follower's durable log start offset. */
   logStart: Offset = asOffset(0)
-  /** It acknowledged in this epoch since its node was last unreachable (law R8: under its present boot id). */
+  /** True if the follower has acknowledged in this epoch since it was last unreachable, i.e. under its current boot id (law R8). */
   answered = false
-  /** The same, or it said what it lacks: it follows this leader. What it acknowledged before may be lost. */
+  /** Like `answered`, but a mismatch also counts. Used for check-quorum only, because earlier acknowledged entries may be lost. */
   follows = false
   roundSent = 0
-  /** The last round that it answered. */
+  /** The latest round that the follower has responded to. */
   round = 0
-  /** Law R10: it durably holds only what this leader sent since an install with that `tombstonesRemovedBelow`. */
+  /**
+   * The `tombstonesRemovedBelow` of this leader's last durable reset of the follower, which holds only entries sent since then (law
+   * R10).
+   */
   begunBelow: Offset = asOffset(0)
-  /** As it said itself since its node was last unreachable; what says less was said before. */
+  /** The highest `begunBelow` that the follower has reported since it was last unreachable. A response with a lower value is stale. */
   #saidBegunBelow: Offset = asOffset(0)
-  /** Law R5: met as suspect, and not as whole since. */
+  /** Set from when the follower reports that it is a suspect until it reports that it is healed (law R5). */
   suspicion: Suspicion | undefined
 
   constructor(options: { readonly up: boolean; readonly next: Position; readonly isVoter: boolean }) {
@@ -66,9 +73,9 @@ export class Progress {
     this.waiting = undefined
   }
 
-  /** Begins again where the last message ended: the answer tells whether that is right. */
+  /** Probes from the end of the last message sent. The response shows whether the follower has it. */
   up(): void {
-    // What still came of the process before the last one is no measure for it.
+    // A late message from the follower's previous process must not make the new process's responses look stale.
     this.#saidBegunBelow = asOffset(0)
     this.probe(this.next)
   }
@@ -85,7 +92,7 @@ export class Progress {
 
   sent(upTo: Position, { commit, logStart, round }: SentWith): void {
     if (this.state === 'install') {
-      // It carries neither commit nor round: they follow.
+      // An install carries neither the commit nor the round, so they must be sent afterwards.
       this.waiting = upTo
       this.next = upTo
       this.commitSent = NOTHING
@@ -100,9 +107,9 @@ export class Progress {
     this.roundSent = round
   }
 
-  /** The follower verified everything up to there against this leader. */
+  /** Records that the follower has verified its log against this leader up to `upTo`. */
   accepted(upTo: Position): void {
-    // An acknowledgement that was on its way already answers nothing that has not been asked yet.
+    // An acknowledgement that was already in flight does not answer a probe that has not been sent.
     if (this.waiting === undefined) return
     this.answered = true
     this.follows = true
@@ -110,7 +117,10 @@ export class Progress {
     if (comparePositions(upTo, this.next) > 0) this.next = upTo
   }
 
-  /** Law R10: what it acknowledged before its log was begun anew is void. False: the answer is from before. */
+  /**
+   * Records a reported log reset, which voids earlier acknowledgements (law R10). Returns false if the response predates the last
+   * reset.
+   */
   begun(below: Offset): boolean {
     if (below < this.#saidBegunBelow) return false
     this.#saidBegunBelow = below
@@ -121,20 +131,20 @@ export class Progress {
     return true
   }
 
-  /** Its log is empty. It may have lost that it was begun anew, and is to begin anew once more (laws R5, R10). */
+  /** Records that the follower's log is empty. It may have forgotten its last reset, so it must be reset again (laws R5, R10). */
   emptied(): void {
     this.begunBelow = asOffset(0)
     // A learner may have been deleted and created again within this epoch.
     if (!this.isVoter) this.match = NOTHING
   }
 
-  /** Durable there, from a replica that may be counted. */
+  /** Records the durable position and log start offset of a non-suspect follower. */
   durable({ durable, logStart }: AppendAck): void {
     if (comparePositions(durable, this.match) > 0) this.match = durable
     if (logStart > this.logStart) this.logStart = logStart
   }
 
-  /** Law R5: what it acknowledged before is void. Confirmations count from `round` on. */
+  /** Marks the follower as a suspect and voids its earlier acknowledgements (law R5). Confirmations count from `round` on. */
   meetSuspect(round: number): Suspicion {
     this.match = NOTHING
     this.logStart = asOffset(0)
@@ -142,7 +152,7 @@ export class Progress {
     return this.suspicion
   }
 
-  /** Whether an answer that names `prev` is about what this leader waits for. */
+  /** Whether a mismatch for `prev` answers the outstanding request. */
   awaits(prev: Position): boolean {
     if (this.state === 'stream') return true
     return this.waiting !== undefined && comparePositions(this.waiting, prev) === 0
@@ -160,16 +170,16 @@ export class Progress {
   }
 }
 
-/** Law R5, of one return of a suspect replica. */
+/** The leader's state for healing a suspect after one of its returns (law R5). */
 export interface Suspicion {
-  /** Answers to this round and later ones were given after its return. */
+  /** Responses to this round or a later one were sent after the suspect returned. */
   readonly round: number
-  /** What it says it holds, durably. */
+  /** The durable position that the suspect reports. */
   match: Position
   logStart: Offset
   /** For a learner: the first commit that was confirmed after its return. */
   confirmed?: Position
-  /** It was told that it is whole. */
+  /** True once the suspect has been sent a `ClearRequest`. */
   cleared: boolean
 }
 

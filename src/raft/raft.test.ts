@@ -1,4 +1,4 @@
-// One replica, event by event: what whole groups show too rarely, because the others make good for it.
+// Event-level tests of one replica, for faults that tests of whole groups rarely show because the other replicas mask them.
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
@@ -11,7 +11,7 @@ import { ACK, APPEND, at, batch, INSTALL, kinds, NOW, Single, term } from './tes
 const acks = ({ send }: Effects<BatchRef>): AppendAck[] =>
   send.flatMap(({ message }) => (message.kind === 'ack' ? [message] : []))
 
-test('9.6: a leader that asks for another term leads no more, whatever came late of what it sent', () => {
+test('9.6: a leader that sends a pre-vote for a later term is considered lost, despite its late messages', () => {
   const single = new Single()
   single.step({ kind: 'leader-claim', leader: asNodeId(2), epoch: term(1), nowMs: NOW })
   const ask = (from: number, forTerm: number): boolean => {
@@ -45,7 +45,7 @@ test('9.6: a pre-vote goes to the others; it is granted to a later term and a lo
   assert.equal(granted(led, 2, at(1, 9)), false, 'R8: there is a leader')
 })
 
-test('R2: whatever becomes durable, the requests wait for the vote, and then leave once', () => {
+test("R2: vote requests wait until the candidate's own vote is durable, and are then sent once", () => {
   const single = new Single()
   const before = single.hardState
   single.campaign()
@@ -54,7 +54,7 @@ test('R2: whatever becomes durable, the requests wait for the vote, and then lea
   assert.deepEqual(kinds(single.sync()), [])
 })
 
-test('R2: nor does a request to one that becomes reachable leave before', () => {
+test('R2: a vote request to a newly reachable voter also waits until the vote is durable', () => {
   const single = new Single()
   single.campaign()
   const up = { kind: 'peer-up', peer: asNodeId(2), nowMs: NOW } as const
@@ -63,7 +63,7 @@ test('R2: nor does a request to one that becomes reachable leave before', () => 
   assert.deepEqual(kinds(single.step(up)), ['vote to 2'])
 })
 
-test('3.4: each election asks for votes of its own', () => {
+test('3.4: each election sends its own vote requests', () => {
   const single = new Single()
   single.campaign()
   single.sync()
@@ -74,7 +74,7 @@ test('3.4: each election asks for votes of its own', () => {
   assert.deepEqual(kinds(single.sync()), ['vote to 2', 'vote to 3'])
 })
 
-test('R2: a sole voter leads once its vote is durable, whatever is durable before', () => {
+test('R2: a sole voter becomes leader only once its own vote is durable', () => {
   const single = new Single({ voters: 1 })
   const before = single.hardState
   single.tick()
@@ -84,7 +84,7 @@ test('R2: a sole voter leads once its vote is durable, whatever is durable befor
   assert.equal(single.raft.role, 'leader')
 })
 
-test('R10: a new leader takes the greatest log start of its voters, which is committed', () => {
+test('R10: a new leader adopts the highest log start offset of its voters, and treats it as committed', () => {
   for (const starts of [
     [5, 3],
     [3, 5],
@@ -104,7 +104,7 @@ test('R10: a new leader takes the greatest log start of its voters, which is com
   }
 })
 
-test('a candidate that asks again is answered again, and at once where the vote is durable', () => {
+test('a repeated vote request is answered again, immediately if the vote is durable', () => {
   const single = new Single()
   const request = { kind: 'vote', term: term(2), end: at(1, 6), candidacy: 7 } as const
   assert.deepEqual(kinds(single.receive(2, request)), [])
@@ -113,7 +113,7 @@ test('a candidate that asks again is answered again, and at once where the vote 
   assert.deepEqual(kinds(single.receive(3, request)), ['vote-refusal to 3'])
 })
 
-test('3.3: a request for votes of a term that is over is refused', () => {
+test('3.3: a vote request from an old term is refused', () => {
   const single = new Single()
   single.receive(2, { kind: 'higher-term', term: term(5) })
   const request = { kind: 'vote', term: term(4), end: at(4, 6), candidacy: 7 } as const
@@ -121,7 +121,7 @@ test('3.3: a request for votes of a term that is over is refused', () => {
   assert.equal(single.hardState.votedFor, undefined)
 })
 
-test('3.4: whoever lost an election follows who won it', () => {
+test('3.4: the loser of an election follows the winner', () => {
   const single = new Single()
   single.receive(2, APPEND)
   single.step({ kind: 'leader-unsupported', nowMs: NOW })
@@ -130,14 +130,14 @@ test('3.4: whoever lost an election follows who won it', () => {
   assert.equal(single.raft.leader, 3)
 })
 
-test('R2: nobody acknowledges in a term in which it heard of no leader', () => {
+test('R2: a replica does not acknowledge in a term whose leader it has not heard from', () => {
   const single = new Single()
   single.receive(2, APPEND)
   single.receive(2, { kind: 'higher-term', term: term(2) })
   assert.deepEqual(kinds(single.sync()), [])
 })
 
-test('R5: an answer carries the latest round of this leader, not that of an earlier one', () => {
+test("R5: an acknowledgement carries the current leader's latest round, not an earlier leader's", () => {
   const single = new Single()
   const [first] = acks(single.receive(2, { ...APPEND, round: 5 }))
   assert.equal(first?.round, 5)
@@ -148,18 +148,18 @@ test('R5: an answer carries the latest round of this leader, not that of an earl
   assert.equal(other?.round, 0)
 })
 
-test('R10: a log start is taken up to the commit and no further', () => {
+test('R10: the log start offset advances only up to the commit', () => {
   const single = new Single()
   const committed = { ...APPEND, batches: [batch(6, 8)], commit: at(1, 4), logStart: asOffset(5) }
   const { log } = single.receive(2, committed)
   assert.deepEqual(log.at(-1), { kind: 'advance-log-start', offset: 4 })
 })
 
-test('R1: where the leader’s epoch goes on, a later epoch here is cut', () => {
+test("R1: a later local epoch is truncated where the leader's epoch continues", () => {
   const single = new Single()
   const starts = [{ epoch: term(2), start: asOffset(6) }]
   single.receive(2, { ...APPEND, term: term(2), starts })
-  // Nobody else has that start, and the leader of epoch 3 has more of epoch 1.
+  // No other replica has that epoch start, and the leader of epoch 3 has more records of epoch 1.
   const batches = [batch(6, 8)]
   const { log } = single.receive(3, { ...APPEND, term: term(3), batches })
   assert.deepEqual(log, [
@@ -168,7 +168,7 @@ test('R1: where the leader’s epoch goes on, a later epoch here is cut', () => 
   ])
 })
 
-test('R1: an epoch start that comes twice is there once', () => {
+test('R1: an epoch start that is received twice is appended once', () => {
   const single = new Single()
   const starts = [{ epoch: term(2), start: asOffset(6) }]
   const message = { ...APPEND, term: term(2), starts }
@@ -176,7 +176,7 @@ test('R1: an epoch start that comes twice is there once', () => {
   assert.deepEqual(single.receive(2, message).log, [])
 })
 
-test('R2: what this leader verified stays verified, whatever arrives late', () => {
+test('R2: a late message does not shrink the verified prefix', () => {
   const single = new Single()
   single.receive(2, { ...APPEND, batches: [batch(6, 8)] })
   single.sync()
@@ -184,7 +184,7 @@ test('R2: what this leader verified stays verified, whatever arrives late', () =
   assert.deepEqual(late?.accepted, at(1, 8))
 })
 
-test('R10: an install at what the log holds takes nothing away but what lies below, and is answered', () => {
+test('R10: an install at a position that the log holds only deletes records below it, and is acknowledged', () => {
   const single = new Single()
   assert.equal(acks(single.receive(2, APPEND)).length, 1)
   const effects = single.receive(2, INSTALL)
@@ -193,7 +193,7 @@ test('R10: an install at what the log holds takes nothing away but what lies bel
   assert.equal(acks(effects).length, 1)
 })
 
-test('R2, R10: of a log that an install replaces nothing is acknowledged, nor of the new one before it is durable', () => {
+test('R2, R10: after an install, neither the old log nor the not yet durable new log is acknowledged', () => {
   const single = new Single()
   const starts = [{ epoch: term(2), start: asOffset(6) }]
   single.receive(2, { ...APPEND, term: term(2), starts, batches: [batch(6, 50)] })
@@ -211,7 +211,7 @@ test('R2, R10: of a log that an install replaces nothing is acknowledged, nor of
   assert.deepEqual(acks(single.sync())[0]?.durable, at(1, 10))
 })
 
-test('R5: a suspect replica is made whole by its leader alone, once it holds that durably; a whole one by nobody', () => {
+test('R5: only its leader can clear a suspect, once the position is durable; healthy replicas ignore it', () => {
   const clear = { kind: 'clear', term: term(1), at: at(1, 8), round: 1 } as const
   const append = { ...APPEND, batches: [batch(6, 8)] }
   const single = new Single({ suspect: true })
@@ -233,7 +233,7 @@ test('R9: a follower that learns of a commit has nothing to send', () => {
   assert.equal(replicate, false)
 })
 
-test('R9: what is committed by the own sync is told at once', () => {
+test("R9: a commit completed by the leader's own sync is reported immediately", () => {
   const single = new Single().lead()
   single.send(2)
   assert.equal(single.receive(2, ACK).committed, undefined)
@@ -242,7 +242,7 @@ test('R9: what is committed by the own sync is told at once', () => {
   assert.equal(replicate, true)
 })
 
-test('R5: what a leader counts of a suspect follower never goes back', () => {
+test('R5: the position that a leader records for a suspect never moves back', () => {
   const single = new Single().lead()
   single.sync()
   single.send(2)
@@ -255,7 +255,7 @@ test('R5: what a leader counts of a suspect follower never goes back', () => {
   assert.deepEqual(followers(), met)
 })
 
-test('R5: a round that was answered stays answered', () => {
+test("R5: a follower's answered round never moves back", () => {
   const single = new Single().lead()
   single.send(2)
   single.receive(2, { ...ACK, round: 4 })
@@ -263,7 +263,7 @@ test('R5: a round that was answered stays answered', () => {
   assert.equal(single.raft.followers.get(asNodeId(2))?.round, 4)
 })
 
-test('R5: a suspect replica is told that it is whole once it holds what a majority confirmed, not before', () => {
+test('R5: a suspect is cleared once it holds the commit that a majority confirmed, and not before', () => {
   const single = new Single().lead()
   single.sync()
   for (const follower of [2, 3]) single.send(follower)
@@ -275,7 +275,7 @@ test('R5: a suspect replica is told that it is whole once it holds what a majori
   assert.deepEqual(kinds(single.receive(2, { ...behind, durable: at(2, 6) })), [], 'once')
 })
 
-test('a mismatch about something else than what was asked changes nothing', () => {
+test('a mismatch that does not answer the pending request changes nothing', () => {
   const single = new Single().lead()
   single.send(2)
   const { next } = single.raft.followers.get(asNodeId(2))!
@@ -287,7 +287,7 @@ test('a mismatch about something else than what was asked changes nothing', () =
   assert.deepEqual(single.raft.followers.get(asNodeId(2))!.next, at(1, 2))
 })
 
-test('R8: whoever becomes reachable lets a replica without a leader take its turn', () => {
+test('R8: a peer that becomes reachable makes a leaderless replica schedule an election', () => {
   const single = new Single()
   single.tick()
   assert.ok(single.raft.deadlineMs > NOW)

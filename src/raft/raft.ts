@@ -1,9 +1,10 @@
-// Raft for one group, as a pure state machine: events in, effects out. No I/O, no clock, no promises. The log is positions
-// (epoch, offset); what lies in the batches is the driver's (thesis: Ongaro, "Consensus: Bridging Theory and Practice").
+// Raft for one group, as a pure state machine: events in, effects out, with no I/O, clock or promises. It tracks the log as positions
+// (epoch, offset) and leaves the batch contents to the driver. "Thesis" refers to Ongaro, "Consensus: Bridging Theory and Practice".
 //
-// One owner for each state: `replica.ts` (term, vote, log, commit, what is durable), `roles.ts` (who leads), `elections.ts`
-// (votes), `election-timer.ts` (when to try), `follower.ts`, `leader.ts` with `progress-tracker.ts` (counting) and `progress.ts` (one
-// follower), `voter-change.ts` (joint consensus), `sending.ts` (what goes next), `outbox.ts` (what a step asks for).
+// Each piece of state has one owner: `replica.ts` (term, vote, log, commit, durability), `roles.ts` (role transitions),
+// `elections.ts` (votes), `election-timer.ts` (timeouts), `follower.ts`, `leader.ts` with `progress-tracker.ts` (quorums) and
+// `progress.ts` (one follower), `voter-change.ts` (joint consensus), `sending.ts` (what to send next), `outbox.ts` (a step's
+// effects).
 
 import { assert, unreachable } from '../base/assert.ts'
 import type { LeaderEpoch, NodeId, Offset } from '../base/brand.ts'
@@ -24,9 +25,9 @@ export type { RaftRole } from './roles.ts'
 
 export interface RaftOptions extends ReplicaOptions {
   readonly timing: RaftTiming
-  /** Uniform in [0, 1): spreads retries. */
+  /** Returns uniform numbers in [0, 1), to add jitter to election retries. */
   readonly random: () => number
-  /** Whether another voter is fit to lead, as far as is known here: a new group waits for no other. */
+  /** Whether another voter is known to be eligible to lead. A new group waits only for such voters. */
   readonly mayLead: (voter: NodeId) => boolean
   readonly nowMs: number
 }
@@ -35,7 +36,7 @@ export class Raft<B extends BatchRef = BatchRef> {
   readonly self: NodeId
   readonly #replica: Replica<B>
   readonly #roles: Roles<B>
-  /** The configuration that the driver last heard of. */
+  /** The configuration last reported to the driver. */
   #reportedVoters: VoterSet
 
   constructor(options: RaftOptions) {
@@ -85,12 +86,12 @@ export class Raft<B extends BatchRef = BatchRef> {
     return this.#roles.changingVoters
   }
 
-  /** This replica leads, no change or transfer is under way, and every new member is a learner that holds this epoch's start. */
+  /** True if this replica leads, no change or transfer is in progress, and every new member is a learner that holds this epoch's start. */
   canChangeVoters(to: readonly Voter[]): boolean {
     return this.#roles.asLeader?.canChangeVoters(to) ?? false
   }
 
-  /** Known and, by what this node sees, alive. */
+  /** The current leader, if it is known and this node considers it alive. */
   get leader(): NodeId | undefined {
     return this.#roles.leader
   }
@@ -103,12 +104,12 @@ export class Raft<B extends BatchRef = BatchRef> {
     return this.#replica.log.end
   }
 
-  /** Where readers may begin. Whether the bytes from there on lie on this replica is not consensus' affair (see `LocalBytes`). */
+  /** The log start offset. This replica's data on disk may start later (see `LocalBytes`). */
   get logStart(): Offset {
     return this.#replica.log.logStart
   }
 
-  /** The own epoch start is committed (law R9). */
+  /** True once this leader has committed the start of its own epoch (law R9). */
   get established(): boolean {
     return this.#roles.established
   }
@@ -119,29 +120,29 @@ export class Raft<B extends BatchRef = BatchRef> {
     return asLeader !== undefined && !asLeader.transferring && !asLeader.changingVoters
   }
 
-  /** When `tick` is due; Infinity: it has nothing to do. */
+  /** When the next `tick` is due, or Infinity if none is needed. */
   get deadlineMs(): number {
     return this.#roles.deadlineMs
   }
 
-  /** As leader: the other voters, and the learners. */
+  /** The progress of the other voters and the learners. Empty unless this replica leads. */
   get followers(): ReadonlyMap<NodeId, Progress> {
     return this.#tracker?.followers ?? NO_FOLLOWERS
   }
 
-  /** Leader only. Law R10: the logs of a majority of each set start here or later, durably. `own`: this node's durable log start. */
+  /** Leader only. Returns the log start offset that a majority of each set has made durable (law R10). `own` is this node's durable one. */
   logStartOnMajority(own: Offset): Offset {
     const tracker = this.#tracker
     assert(tracker !== undefined, 'only a leader counts log starts')
     return tracker.logStartOnMajority(own)
   }
 
-  /** As leader: `nextFor` has nothing for any follower, except perhaps the commit. */
+  /** True if this replica leads and has nothing left to send to any follower, except perhaps the commit position. */
   get hasSentAllButCommit(): boolean {
     return this.#tracker?.hasSentAllButCommit === true
   }
 
-  /** `local`: as it is now, and once more when bytes were read that a plan asked for (law R10). */
+  /** Plans the next message to a follower. `local` must be current, so call this again after reading the planned batches (law R10). */
   nextFor(node: NodeId, local: LocalBytes): SendPlan | undefined {
     const tracker = this.#tracker
     const follower = tracker?.follower(node)
@@ -152,7 +153,10 @@ export class Raft<B extends BatchRef = BatchRef> {
     return planFor(follower, { log, commit, limit, round, local })
   }
 
-  /** For a follower that has the log, and lacks what its state machine must know of what lies below this leader's bytes. */
+  /**
+   * Plans an install for a follower that has the log but lacks the state machine snapshot for the records below the leader's local
+   * start.
+   */
   startPlan(local: LocalBytes): InstallPlan {
     const { log, commit } = this.#replica
     // The receiver may be a learner, which gets no uncommitted epoch start.
@@ -160,7 +164,7 @@ export class Raft<B extends BatchRef = BatchRef> {
     return startOf({ log, local }, first > commit.epoch ? first : commit.epoch)
   }
 
-  /** The driver sent what `nextFor` planned just now, up to this position; nothing may have happened in between. */
+  /** Records that the driver sent the plan from `nextFor`, up to `upTo`. No event may be processed between the two calls. */
   sent(node: NodeId, upTo: Position): void {
     const tracker = this.#tracker
     const follower = tracker?.follower(node)
@@ -169,7 +173,7 @@ export class Raft<B extends BatchRef = BatchRef> {
     follower.sent(upTo, { commit, logStart: log.logStart, round: tracker.round })
   }
 
-  /** What every append of this leader carries. */
+  /** The fields that every append request of this leader carries. */
   get appendFields(): { term: LeaderEpoch; commit: Position; logStart: Offset; round: number } {
     const tracker = this.#tracker
     assert(tracker !== undefined, 'only a leader appends')
@@ -177,7 +181,7 @@ export class Raft<B extends BatchRef = BatchRef> {
     return { term, commit, logStart: log.logStart, round: tracker.round }
   }
 
-  /** What comes back is the caller's to read, not to change or to keep. */
+  /** Processes one event. The caller must not modify or retain the returned effects. */
   step(event: RaftEvent<B>): Effects<B> {
     switch (event.kind) {
       case 'tick':

@@ -1,5 +1,5 @@
-// Random schedules of replicas that let go of what is committed, each by itself, so that their bytes begin in different places; and the
-// proof that they would find something.
+// Random schedules in which replicas delete committed local data independently, so that their local starts differ. Planted bugs prove
+// that the schedules can find faults.
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
@@ -9,10 +9,10 @@ import type { Variant } from './testing/test-node.ts'
 
 const SEEDS = Number(process.env['RAFT_SEEDS'] ?? 60)
 const STEPS = 800
-/** Within so many schedules each planted error is found. */
+/** Each planted bug must be found within this many schedules. */
 const PLANTED_SEEDS = 60
 
-test(`${SEEDS} random schedules of replicas that begin apart: safe throughout, and of one mind once healed`, () => {
+test(`${SEEDS} random schedules with different local starts are safe, and converge once healed`, () => {
   let different = 0
   for (let seed = 0; seed < SEEDS; seed++) {
     const { nodes } = runSchedule({ seed, steps: STEPS, releases: true })
@@ -38,7 +38,7 @@ const planted: readonly Variant[] = [
 ]
 
 for (const variant of planted) {
-  test(`found: a core that ${variant.name}`, () => {
+  test(`detects a core that ${variant.name}`, () => {
     assert.throws(() => {
       for (let seed = 0; seed < PLANTED_SEEDS; seed++) {
         runSchedule({ seed, steps: STEPS, releases: true, variant })

@@ -1,5 +1,5 @@
-// Random schedules of whole groups against the invariants, and the proof that they would find something: each planted error
-// is found. A longer run: RAFT_SEEDS=20000 RAFT_FIRST_SEED=1000 node --test src/raft/random.test.ts
+// Checks random schedules of whole groups against the invariants. Planted bugs prove that the schedules can find faults.
+// A longer run: RAFT_SEEDS=20000 RAFT_FIRST_SEED=1000 node --test src/raft/random.test.ts
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
@@ -14,7 +14,7 @@ const SEEDS = Number(process.env['RAFT_SEEDS'] ?? 100)
 const FIRST_SEED = Number(process.env['RAFT_FIRST_SEED'] ?? 0)
 const STEPS = 800
 
-test(`${SEEDS} random schedules: safe throughout, and of one mind once healed`, () => {
+test(`${SEEDS} random schedules are safe, and converge once healed`, () => {
   let committed = 0
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     try {
@@ -27,20 +27,20 @@ test(`${SEEDS} random schedules: safe throughout, and of one mind once healed`, 
   assert.ok(committed > 10 * SEEDS, `only ${committed} batches were committed`)
 })
 
-/** A follower that forgot its log was served no more, or never made whole. */
+/** Regression seeds, in which a follower that discarded its log was no longer replicated to or never healed. */
 const FOUND = [1747, 3710, 8226, 304_602, 307_446, 309_132]
 
-test('schedules that once found something', () => {
+test('regression seeds pass', () => {
   for (const seed of FOUND) runSchedule({ seed, steps: STEPS })
 })
 
-test('a seed decides everything', () => {
+test('a schedule is fully determined by its seed', () => {
   const trace = (seed: number): string => runSchedule({ seed, steps: 300, traced: true }).trace.join('\n')
   assert.equal(trace(7), trace(7))
   assert.notEqual(trace(7), trace(8))
 })
 
-/** Within how many schedules a random one finds it, at most; or the script that does. */
+/** Each planted bug, with the number of random schedules within which it must be found, or the script that finds it. */
 const planted: readonly { variant: Variant; within: number | ((cluster: Cluster) => void) }[] = [
   { variant: variants.promisesBeforeSync, within: 100 },
   { variant: variants.forgetsVotes, within: scripts.voterRestarts },
@@ -60,7 +60,7 @@ const planted: readonly { variant: Variant; within: number | ((cluster: Cluster)
 ]
 
 for (const { variant, within } of planted) {
-  test(`found: a core that ${variant.name}`, () => {
+  test(`detects a core that ${variant.name}`, () => {
     if (typeof within !== 'number') {
       const options = { voters: variant.voters ?? 3, random: randomOf(1) }
       within(new Cluster(options))

@@ -5,8 +5,8 @@ import { comparePositions, type Position } from '../base/position.ts'
 import type { HardState } from './durability.ts'
 
 /**
- * `epoch`: an epoch whose start is committed and whose configuration, as recorded by the controller, lacks this replica. A log that
- * ends in a later epoch may belong to a voter again.
+ * Whether a removed replica may delete its data. `epoch` has a committed start, and its configuration, as recorded by the controller,
+ * excludes this replica. A log that ends in a later epoch may belong to a voter again.
  */
 export function mayDeleteReplica(logEnd: Position, epoch: LeaderEpoch): boolean {
   return logEnd.epoch <= epoch
@@ -14,15 +14,16 @@ export function mayDeleteReplica(logEnd: Position, epoch: LeaderEpoch): boolean 
 
 export interface Removal {
   readonly self: NodeId
-  /** As for `mayDeleteReplica`. */
+  /** The committed epoch whose configuration excludes this replica (see `mayDeleteReplica`). */
   readonly epoch: LeaderEpoch
   /** The state of the deleted replica. Absent if only the controller's record of the removal is known. */
   readonly hardState?: HardState | undefined
 }
 
 /**
- * The hard state that a replica starts with if it is created on this directory again. The floor keeps it from electing a candidate that
- * has not heard of the removal, and the term from acknowledging entries of such a leader. Its vote in that term is spent on itself.
+ * Returns the hard state that a replica starts with if it is recreated in this directory. The floor keeps it from electing a
+ * candidate that has not heard of the removal, and the term from acknowledging such a leader's entries. Its vote in that term is
+ * marked as used.
  */
 export function tombstoneOf({ self, epoch, hardState }: Removal): HardState {
   // A log ends at or above (epoch, 0) exactly if it ends at or above that epoch's start.

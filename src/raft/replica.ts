@@ -1,5 +1,5 @@
-// What a replica is in whatever role: its term and vote, its log, its commit, and what of them is durable. Shared by the
-// parts of the core; each of the rest owns its own state.
+// The role-independent state of a replica: term, vote, log, commit position, and how much of them is durable. All parts of the core
+// share it; every other part owns its own state.
 
 import { assert } from '../base/assert.ts'
 import { asOffset, type LeaderEpoch, type NodeId, type Offset } from '../base/brand.ts'
@@ -13,13 +13,13 @@ import { Outbox } from './outbox.ts'
 
 export interface ReplicaOptions {
   readonly self: NodeId
-  /** The id by which groups know this node's directory (law R6). */
+  /** The id by which Raft groups identify this node's data directory (law R6). */
   readonly directoryId: string
   /** The group's initial voters, which apply until an epoch start names others. The first one leads if it can. */
   readonly voters: VoterSet
-  /** All of it durable. */
+  /** The recovered hard state, which must be durable. */
   readonly hardState: HardState
-  /** All of it durable. */
+  /** The recovered log, which must be fully durable. */
   readonly log: LogShape
 }
 
@@ -39,7 +39,7 @@ export class Replica<B extends BatchRef> {
     this.log = new LogView(log, voters)
     this.durability = new Durability({ log: log.end, logStart: log.logStart, hardState })
     this.#hardState = hardState
-    // Only what is committed leaves a disk, or is deleted.
+    // Only committed records are ever deleted locally, so everything below the local start is committed.
     this.#commit = this.log.before(asOffset(log.localStart))
   }
 
@@ -68,7 +68,7 @@ export class Replica<B extends BatchRef> {
     return this.voters.includes({ nodeId: this.self, directoryId: this.#directoryId })
   }
 
-  /** The log ends in a joint epoch, and the commit covers a start with this very pair of sets. */
+  /** True if the log ends in a joint epoch and an epoch start with that same pair of sets is committed. */
   isJointCommitted(): boolean {
     const { voters, epochs } = this.log
     if (!voters.isJoint) return false
@@ -100,7 +100,7 @@ export class Replica<B extends BatchRef> {
     this.out.hardState(state)
   }
 
-  /** It never moves back, except with `beginAnew`. */
+  /** Advances the commit position. It never moves back, except in `beginAnew`. */
   setCommit(to: Position): void {
     if (comparePositions(to, this.#commit) <= 0) return
     assert(comparePositions(to, this.log.end) <= 0, () => `commit ${to.epoch}, ${to.offset} above the end`)
@@ -109,19 +109,19 @@ export class Replica<B extends BatchRef> {
     this.out.replicate()
   }
 
-  /** Law R10: never above the commit. */
+  /** Advances the log start offset, but never above the commit (law R10). */
   advanceLogStart(to: Offset): void {
     const offset = Math.min(to, this.#commit.offset) as Offset
     if (offset > this.log.logStart) this.log.advanceLogStart(offset)
   }
 
-  /** Storage says what is durable. What it says of a log that was cut since is no concern of the log as it is now. */
+  /** Records what storage reports as durable. A log position that has since been truncated is ignored. */
   reached(durable: { log: Position; logStart: Offset; hardState: HardState }): void {
     this.durability.reached(durable)
     if (this.log.holds(durable.log)) this.durability.logReached(durable.log)
   }
 
-  /** Law R10: another log takes the place of this one. What was committed here is, elsewhere, and comes again. */
+  /** Replaces the log with an empty one (law R10). Discarded committed entries exist on other replicas and will be replicated again. */
   beginAnew(point: InstallPoint): void {
     this.log.install(point)
     this.durability.replaced()

@@ -1,4 +1,4 @@
-// The roles of one replica, event by event: what leads from one to the other, and what must not.
+// Event-level tests of one replica's role transitions, and of events that must not cause one.
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
@@ -14,7 +14,7 @@ const claim = (single: Single, leader: number, epoch = 1): Effects<BatchRef> =>
 const reply = (forTerm: number) =>
   ({ kind: 'pre-vote-reply', term: term(1), forTerm: term(forTerm), granted: true }) as const
 
-test('R9: established is a leader that committed its own epoch, and it says so once', () => {
+test('R9: a leader is established once it commits its own epoch, and reports that once', () => {
   const single = new Single().lead()
   assert.equal(single.raft.established, false)
   single.send(2)
@@ -29,7 +29,7 @@ test('R9: established is a leader that committed its own epoch, and it says so o
   assert.equal(follower.raft.established, false)
 })
 
-test('before its time nothing happens', () => {
+test('a tick before the deadline does nothing', () => {
   const single = new Single()
   single.receive(2, APPEND)
   const { deadlineMs } = single.raft
@@ -37,7 +37,7 @@ test('before its time nothing happens', () => {
   assert.equal(single.raft.role, 'follower')
 })
 
-test('a candidate whose vote is not durable waits, and not without an end; one that asked begins anew', () => {
+test('a candidate waits with a finite deadline for its vote to be durable; after its requests, it retries', () => {
   const single = new Single()
   single.campaign()
   const { deadlineMs } = single.raft
@@ -50,13 +50,13 @@ test('a candidate whose vote is not durable waits, and not without an end; one t
   assert.equal(single.raft.role, 'pre-candidate')
 })
 
-test('R7: who is no voter does not campaign', () => {
+test('R7: a non-voter does not campaign', () => {
   const observer = new Single({ self: 9 })
   assert.deepEqual(kinds(observer.tick()), [])
   assert.equal(observer.raft.role, 'follower')
 })
 
-test('R8: a leader that did not claim the epoch in time is none', () => {
+test('R8: a leader that does not announce its epoch in time is considered lost', () => {
   const single = new Single()
   single.receive(2, APPEND)
   assert.equal(single.raft.leader, 2)
@@ -65,7 +65,7 @@ test('R8: a leader that did not claim the epoch in time is none', () => {
   assert.equal(single.raft.leader, undefined)
 })
 
-test('R8: a leader that can not be reached keeps nobody quiet, claim or not', () => {
+test('R8: an unreachable leader does not suppress elections, even if it announced its epoch', () => {
   for (const heard of ['append', 'claim']) {
     const single = new Single({ up: false })
     if (heard === 'append') single.receive(2, APPEND)
@@ -75,7 +75,7 @@ test('R8: a leader that can not be reached keeps nobody quiet, claim or not', ()
   }
 })
 
-test('9.6: only a majority that was asked leads to an election, and only who may campaign', () => {
+test('9.6: an election starts only after a majority grants the pre-vote, and only if the replica may campaign', () => {
   const unasked = new Single()
   for (const from of [2, 3]) unasked.receive(from, reply(2))
   assert.equal(unasked.raft.role, 'follower')
@@ -94,7 +94,7 @@ test('9.6: only a majority that was asked leads to an election, and only who may
   assert.equal(unfit.raft.role, 'pre-candidate', 'R8: it became unfit meanwhile')
 })
 
-test('3.10: who is told to campaign has no leader any more, and tries again if it comes to nothing', () => {
+test('3.10: after TimeoutNow, a replica drops its leader and retries if the election fails', () => {
   const single = new Single()
   claim(single, 2)
   assert.equal(single.raft.deadlineMs, Infinity)
@@ -106,11 +106,11 @@ test('3.10: who is told to campaign has no leader any more, and tries again if i
   assert.ok(single.raft.deadlineMs < Infinity)
 })
 
-test('whoever votes for another gives up its own attempt, and lets the other have its time', () => {
+test('a replica that votes for another abandons its own election and waits for the result', () => {
   const single = new Single()
   single.tick()
   assert.equal(single.raft.role, 'pre-candidate')
-  // Its turn comes at once when somebody becomes reachable.
+  // A peer that becomes reachable makes its election due immediately.
   single.up(2)
   assert.equal(single.raft.deadlineMs, NOW)
   single.receive(2, { kind: 'vote', term: term(1), end: at(1, 6), candidacy: 7 })
@@ -118,7 +118,7 @@ test('whoever votes for another gives up its own attempt, and lets the other hav
   assert.ok(single.raft.deadlineMs > NOW)
 })
 
-test('what is known already changes no role', () => {
+test('an event that repeats known information changes no role', () => {
   const single = new Single()
   assert.equal(claim(single, 2).roleChanged, true)
   assert.equal(claim(single, 2).roleChanged, false)
@@ -126,7 +126,7 @@ test('what is known already changes no role', () => {
   assert.equal(single.raft.deadlineMs, Infinity, 'the claim stands')
 })
 
-test('R8: a leader neither believes its own claims nor loses itself', () => {
+test('R8: a leader ignores its own announcements and never considers itself lost', () => {
   const single = new Single().lead()
   claim(single, 1, 2)
   assert.equal(single.raft.role, 'leader')
@@ -136,7 +136,7 @@ test('R8: a leader neither believes its own claims nor loses itself', () => {
   assert.equal(single.raft.role, 'leader', 'a claim of an epoch that is over')
 })
 
-test('R7: a node outside the configuration changes nothing by being up, but is followed if it leads', () => {
+test('R7: a node outside the configuration changes nothing by coming up, but is followed if it leads', () => {
   const single = new Single()
   single.tick()
   const { deadlineMs } = single.raft
@@ -146,7 +146,7 @@ test('R7: a node outside the configuration changes nothing by being up, but is f
   assert.equal(single.raft.leader, 9)
 })
 
-test('R8: another one that goes away takes no leader with it', () => {
+test('R8: losing a peer other than the leader does not affect the leader', () => {
   const single = new Single()
   claim(single, 2)
   single.step({ kind: 'peer-down', peer: asNodeId(3), nowMs: NOW })
@@ -155,7 +155,7 @@ test('R8: another one that goes away takes no leader with it', () => {
   assert.equal(single.raft.leader, undefined)
 })
 
-test('3.3: what was said in an earlier term is not heard', () => {
+test('3.3: messages from an earlier term are ignored', () => {
   const single = new Single()
   single.campaign()
   single.sync()
@@ -166,7 +166,7 @@ test('3.3: what was said in an earlier term is not heard', () => {
   assert.equal(single.raft.role, 'leader')
 })
 
-test('R9: an acknowledgement that establishes a leader is told as that, once', () => {
+test('R9: an acknowledgement that establishes the leader reports a role change once', () => {
   const single = new Single().lead()
   single.sync()
   single.send(2)
@@ -174,7 +174,7 @@ test('R9: an acknowledgement that establishes a leader is told as that, once', (
   assert.equal(single.receive(2, ACK).roleChanged, false)
 })
 
-test('3.3: the leader of one term may be that of a later one', () => {
+test('3.3: the leader of one term may also lead a later one', () => {
   const single = new Single()
   single.receive(2, APPEND)
   single.receive(2, { ...APPEND, term: term(2) })
@@ -182,7 +182,7 @@ test('3.3: the leader of one term may be that of a later one', () => {
   assert.equal(single.raft.leader, 2)
 })
 
-test('R8: who is unfit does not campaign, told to or not', () => {
+test('R8: an ineligible replica does not campaign, even after TimeoutNow', () => {
   const single = new Single()
   claim(single, 2)
   single.step({ kind: 'fitness', fit: false })
@@ -190,7 +190,7 @@ test('R8: who is unfit does not campaign, told to or not', () => {
   assert.equal(single.raft.role, 'follower')
 })
 
-test('an election that was won is none that got nowhere: the next one is not put off for it', () => {
+test('a won election does not increase the backoff of the next one', () => {
   const single = new Single()
   for (let tries = 0; tries < 3; tries++) single.tick()
   single.lead()
@@ -200,13 +200,13 @@ test('an election that was won is none that got nowhere: the next one is not put
   assert.equal(single.raft.deadlineMs, dueMs + TIMING.retryMs)
 })
 
-/** When what the replica saved last is durable. */
+/** Reports the replica's last saved state as durable at `nowMs`. */
 const durableAt = (single: Single, nowMs: number): Effects<BatchRef> => {
   const { end: log, logStart } = single.raft
   return single.step({ kind: 'durable', log, logStart, hardState: single.hardState, nowMs })
 }
 
-test('a vote that is not durable yet keeps its voter from an attempt; its time begins once it is said', () => {
+test('a voter does not campaign while its vote is not durable; its timeout starts when the vote is sent', () => {
   const single = new Single()
   single.receive(2, { kind: 'vote', term: term(2), end: at(1, 6), candidacy: 7 })
   assert.deepEqual(kinds(single.tick()), [])
@@ -220,7 +220,7 @@ test('a vote that is not durable yet keeps its voter from an attempt; its time b
   assert.equal(single.raft.role, 'pre-candidate')
 })
 
-test('the time of a candidate begins once its requests have left', () => {
+test("a candidate's timeout starts when its vote requests are sent", () => {
   const single = new Single()
   single.campaign()
   const late = single.raft.deadlineMs - 1
@@ -230,7 +230,7 @@ test('the time of a candidate begins once its requests have left', () => {
   assert.equal(single.raft.deadlineMs, late + 2 * TIMING.retryMs, 'nothing was asked now')
 })
 
-test('R8: who may not stand believes no longer than others in a leader that claims nothing', () => {
+test('R8: a replica that may not campaign drops an unannounced leader as soon as the others do', () => {
   const single = new Single()
   single.step({ kind: 'fitness', fit: false })
   single.receive(2, APPEND)
@@ -247,7 +247,7 @@ test('R8: who may not stand believes no longer than others in a leader that clai
   assert.equal(isGranted(), true)
 })
 
-test('R8: who could not stand for long does once it is fit, whatever came to nothing before', () => {
+test('R8: a replica that was long ineligible campaigns soon after it recovers, without extra backoff', () => {
   const single = new Single()
   single.step({ kind: 'fitness', fit: false })
   for (let i = 0; i < 6; i++) single.tick()

@@ -34,7 +34,7 @@ export type RaftRole = 'follower' | 'pre-candidate' | 'candidate' | 'leader'
 export interface RolesOptions<B extends BatchRef> {
   readonly replica: Replica<B>
   readonly timing: RaftTiming
-  /** Uniform in [0, 1): spreads retries. */
+  /** Returns uniform numbers in [0, 1), to add jitter to election retries. */
   readonly random: () => number
   readonly mayLead: (voter: NodeId) => boolean
   readonly nowMs: number
@@ -50,12 +50,12 @@ export class Roles<B extends BatchRef> {
   readonly #up = new Set<NodeId>()
   #role: RaftRole = 'follower'
   #leader: NodeId | undefined
-  /** In role `leader`, and only then. */
+  /** The leader's state. Set exactly while the role is `leader`. */
   #asLeader: RaftLeader<B> | undefined
-  /** Law R8: may it campaign? */
+  /** False while the node is ineligible to lead, e.g. with a stalled disk (law R8). */
   #fit = true
   #learners: readonly NodeId[] = []
-  /** The configuration that this replica begins if it wins that term, which it campaigns for as the leader of the term before. */
+  /** Set when a leader campaigns for the next term to change the voters: that term, and the configuration to begin it with. */
   #planned: { readonly term: LeaderEpoch; readonly voters: VoterSet } | undefined
 
   constructor({ replica, timing, random, mayLead, nowMs }: RolesOptions<B>) {
@@ -80,7 +80,7 @@ export class Roles<B extends BatchRef> {
     return this.#role
   }
 
-  /** Known and, by what this node sees, alive. */
+  /** The current leader, if it is known and this node considers it alive. */
   get leader(): NodeId | undefined {
     return this.#leader
   }
@@ -89,12 +89,12 @@ export class Roles<B extends BatchRef> {
     return this.#asLeader
   }
 
-  /** When `tick` is due; Infinity: it has nothing to do. */
+  /** When the next `tick` is due, or Infinity if none is needed. */
   get deadlineMs(): number {
     return this.#asLeader?.deadlineMs ?? this.#timer.deadlineMs
   }
 
-  /** The own epoch start is committed (law R9). */
+  /** True once this leader has committed the start of its own epoch (law R9). */
   get established(): boolean {
     return this.#role === 'leader' && this.#replica.commit.epoch === this.#term
   }
@@ -152,7 +152,7 @@ export class Roles<B extends BatchRef> {
     }
   }
 
-  /** As leader. */
+  /** Advances the leader's commit, and reports a role change if that establishes it. */
   #advance(nowMs: number): void {
     const wasEstablished = this.established
     this.#asLeader?.advance(nowMs)
@@ -168,9 +168,10 @@ export class Roles<B extends BatchRef> {
 
   #preVote(nowMs: number): void {
     if (this.#fit) this.#timer.again(nowMs)
-    // Nothing was tried, so nothing got nowhere: it stands soon after it is fit again.
+    // No election is attempted, so do not back off. The replica should campaign soon after it is eligible again.
     else this.#timer.retry(nowMs)
-    // No claim came of who seemed to lead. Others may stand, though this one may not.
+    // The presumed leader never announced its epoch. Drop it so that others can get this replica's pre-vote, even if it cannot
+    // campaign itself.
     this.#setLeader(undefined)
     if (!this.#mayCampaign) return
     this.#setRole('pre-candidate')
@@ -189,7 +190,7 @@ export class Roles<B extends BatchRef> {
     if (this.#elections.won && this.#mayCampaign) this.#campaign(nowMs)
   }
 
-  /** The requests leave once the vote for itself is durable (law R2). */
+  /** Becomes a candidate. The vote requests are sent once its own vote is durable (law R2). */
   #campaign(nowMs: number): void {
     this.#elections.stand()
     this.#follower.newTerm()
@@ -204,13 +205,17 @@ export class Roles<B extends BatchRef> {
     const { self, out } = this.#replica
     this.#campaign(nowMs)
     this.#planned = { term: this.#term, voters }
-    // The vote requests wait for the disk. A follower that saw the leadership end meanwhile would start an election of its own.
+    // Announce the new term now, because the vote requests wait for the disk. A follower that saw the leadership end meanwhile would
+    // start its own election.
     for (const voter of this.#replica.voters.nodes) {
       if (voter !== self) out.send(voter, { kind: 'higher-term', term: this.#term })
     }
   }
 
-  /** Every winner but the one that planned a change keeps the configuration of its log: a joint epoch begins again as a joint epoch. */
+  /**
+   * The configuration for a new leader's epoch. Unless it planned a change, it keeps that of its log, so a joint epoch is followed by
+   * a joint epoch.
+   */
   votersOfNewEpoch(): VoterSet {
     return this.#planned?.term === this.#term ? this.#planned.voters : this.#replica.voters
   }
@@ -234,7 +239,7 @@ export class Roles<B extends BatchRef> {
     const { log } = this.#replica
     this.#setRole('leader')
     this.#setLeader(this.#replica.self)
-    // What lies below a log start is committed, whether this replica knew it or not.
+    // Everything below a log start offset is committed, even if this replica did not know it.
     const { logStart } = this.#elections
     this.#replica.setCommit(log.before(logStart))
     this.#replica.advanceLogStart(logStart)
@@ -256,8 +261,8 @@ export class Roles<B extends BatchRef> {
   // Terms and roles
 
   /**
-   * Law R8: quiet only while the leader's node is up and claims the epoch. A leader that is known by a message alone may
-   * have stepped down since; without a claim this replica tries for an election after a while.
+   * Becomes a follower. The election timer stops only while the leader's node is up and announces the epoch (law R8). A leader known
+   * only from a message may have stepped down since, so without an announcement this replica starts an election after a timeout.
    */
   #becomeFollower(term: LeaderEpoch, leader: NodeId | undefined, nowMs: number, claimed = false): void {
     if (term > this.#term) {
@@ -276,7 +281,7 @@ export class Roles<B extends BatchRef> {
     else this.#timer.retry(nowMs)
   }
 
-  /** It may have acknowledged what it forgets: law R5. */
+  /** Discards the log and becomes a suspect, because the replica may have acknowledged the discarded entries (law R5). */
   distrust(): void {
     assert(this.#asLeader === undefined, 'a leader does not forget its log')
     const { hardState } = this.#replica
@@ -285,7 +290,10 @@ export class Roles<B extends BatchRef> {
     this.#follower.forgetLog()
   }
 
-  /** Law R5. What it forgot to have promised was in lower terms; what it is now counts once it is durable, as every vote does. */
+  /**
+   * Clears the suspect flag after accepted data loss (law R5). Any forgotten promises were in lower terms. Like a vote, the new state
+   * counts only once it is durable.
+   */
   acceptLoss({ term, voters, nowMs }: Extract<RaftEvent<B>, { kind: 'accept-loss' }>): void {
     const hasLoss = this.#suspect || voters !== undefined
     assert(hasLoss && this.#leader === undefined, 'loss accepted where there is none')
@@ -295,7 +303,7 @@ export class Roles<B extends BatchRef> {
       hardState.term === term && hardState.votedFor === undefined,
       () => `loss accepted in term ${term}, in which it may have voted`,
     )
-    // The floor goes too: the position that it names may be among what is lost.
+    // Clear the floor too, because its position may be among the lost entries.
     const votedFor = voters === undefined ? undefined : this.#replica.self
     this.#replica.saveHardState({ term, votedFor, suspect: false })
     if (voters !== undefined) this.#replica.log.startEpoch(term, voters)
@@ -335,7 +343,7 @@ export class Roles<B extends BatchRef> {
     this.#setLeader(undefined)
   }
 
-  /** A candidate asks the newcomer too; who else has no leader takes its turn. */
+  /** Handles a peer becoming reachable. A candidate sends it a vote request, and any other leaderless replica schedules an election. */
   peerUp(peer: NodeId, nowMs: number): void {
     this.#up.add(peer)
     if (this.#asLeader !== undefined) return this.#asLeader.peerUp(peer)
@@ -353,11 +361,11 @@ export class Roles<B extends BatchRef> {
 
   // Messages
 
-  /** From any node: the sender may belong to a configuration that this replica has not heard of (law R7). */
+  /** Handles a message from any node, because the sender may belong to a configuration that this replica does not know yet (law R7). */
   receive(from: NodeId, message: Message<B>, nowMs: number): void {
     switch (message.kind) {
       case 'pre-vote':
-        // Who asks for another term leads this one no more, though what it sent as its leader may have come just now.
+        // A leader that sends a pre-vote for a later term has stepped down, even if its earlier appends have only just arrived.
         if (from === this.#leader && message.term > this.#term) this.loseLeader(nowMs)
         this.#elections.answerPreVote(from, message, this.#leader !== undefined)
         return

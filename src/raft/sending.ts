@@ -1,4 +1,4 @@
-// What a leader sends a follower next, by what it knows of it.
+// Plans the leader's next message to a follower, based on the follower's progress.
 
 import { assert } from '../base/assert.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '../base/brand.ts'
@@ -11,13 +11,16 @@ import type { Progress } from './progress.ts'
 export interface LeadersState<B extends BatchRef> {
   readonly log: LogView<B>
   readonly commit: Position
-  /** Nothing above it is sent: the log end, or the commit (see `ProgressTracker.sendLimit`). */
+  /** The highest position that may be sent: the log end or the commit (see `ProgressTracker.sendLimit`). */
   readonly limit: Position
   readonly round: number
   readonly local: LocalBytes
 }
 
-/** Undefined: nothing for now. A follower that retention or the removal of tombstones passed by becomes one to install. */
+/**
+ * Returns undefined if there is nothing to send now. A follower that has fallen behind retention or tombstone removal is switched to
+ * `install`.
+ */
 export function planFor<B extends BatchRef>(follower: Progress, leader: LeadersState<B>): SendPlan | undefined {
   switch (follower.state) {
     case 'down':
@@ -61,8 +64,8 @@ function append<B extends BatchRef>(follower: Progress, leader: LeadersState<B>,
 }
 
 /**
- * Law R10: the follower ends where tombstones are gone here, so that it would keep what they ended. Not so where it holds
- * only what it got from this leader since they went.
+ * True if the follower's log ends below the leader's removed tombstones, so it would keep the records that they deleted (law R10).
+ * False if the follower holds only what this leader sent after removing them.
  */
 function lacksTombstones<B extends BatchRef>(
   { next, begunBelow }: Progress,
@@ -83,11 +86,11 @@ function install<B extends BatchRef>(leader: LeadersState<B>): InstallPlan | und
 
 type Beginning<B extends BatchRef> = Pick<LeadersState<B>, 'log' | 'local'>
 
-/** From here on the leader can send: it knows the epochs, and has the bytes. Storage may be yet to hear of the log start. */
+/** The first offset that the leader can send. Storage may not have applied the latest log start offset yet, hence the maximum. */
 const beginOf = <B extends BatchRef>({ log, local }: Beginning<B>): Offset =>
   asOffset(Math.max(log.logStart, local.localStart))
 
-/** Where the leader can begin to send. A log that goes on from there stays as it is. */
+/** Plans an install at the first offset that the leader can send. A follower whose log holds that position keeps its log. */
 export function startOf<B extends BatchRef>(leader: Beginning<B>, epochMax: LeaderEpoch): InstallPlan {
   const { logStart, epochs: table } = leader.log
   const { tombstonesRemovedBelow } = leader.local

@@ -1,5 +1,5 @@
-// Commit (thesis 3.6.2) and damage (law R5): what a leader counts, what it counts no longer, and when a replica that lost its
-// memory is whole again.
+// Tests of the commit rule (thesis 3.6.2) and of damage (law R5): which acknowledgements a leader counts or discards, and when a
+// replica that lost its state is healed.
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
@@ -21,7 +21,7 @@ import { at } from './testing/single.ts'
 
 const three = (): Cluster => ledByFirst(new Cluster({ voters: 3 }))
 
-/** Damaged and up again; everybody else noticed. */
+/** Damages and restarts a node. The other nodes notice the restart. */
 function damaged(cluster: Cluster, id: number): void {
   crashSeen(cluster, id)
   cluster.damage(id)
@@ -31,7 +31,7 @@ function damaged(cluster: Cluster, id: number): void {
 const suspicionOf = (cluster: Cluster, id: number) =>
   cluster.leaders()[0]!.raft.followers.get(cluster.node(id).id)?.suspicion
 
-test('3.6.2, figure 3.7: an entry of an old epoch is committed by one of the own, not by counting', () => {
+test("3.6.2, figure 3.7: an old epoch's entry commits through the leader's own epoch, not by counting replicas", () => {
   const cluster = new Cluster({ voters: 5 })
   figure37(cluster)
   assert.equal(cluster.core(5).role, 'leader')
@@ -52,7 +52,7 @@ test('R2: votes compare the accepted end, synced or not', () => {
   assert.notEqual(cluster.core(3).role, 'leader')
 })
 
-test('R2: the leader counts itself by what is durable', () => {
+test('R2: the leader counts only its own durable position', () => {
   const cluster = three()
   cluster.append(1)
   cluster.pump(1)
@@ -64,7 +64,7 @@ test('R2: the leader counts itself by what is durable', () => {
   assert.deepEqual(cluster.core(1).commit, cluster.core(1).end)
 })
 
-test('R5: message by message', () => {
+test('R5: healing a suspect, message by message', () => {
   const cluster = three()
   cluster.append(1)
   cluster.settle()
@@ -109,7 +109,7 @@ test('R5: a suspect replica neither votes nor campaigns', () => {
   assert.equal(cluster.core(3).role, 'follower')
 })
 
-test('R5: it is not part of a quorum', () => {
+test('R5: a suspect is not part of a quorum', () => {
   const cluster = three()
   cluster.cut(1, 2)
   damaged(cluster, 3)
@@ -120,7 +120,7 @@ test('R5: it is not part of a quorum', () => {
   assert.equal(cluster.core(1).role, 'follower')
 })
 
-test('R5: what it acknowledged before counts no more', () => {
+test("R5: a suspect's earlier acknowledgements no longer count", () => {
   const cluster = three()
   cluster.cut(1, 2)
   // Acknowledged by node 3 while the leader itself had not synced.
@@ -142,7 +142,7 @@ test('R5: what it acknowledged before counts no more', () => {
   assert.deepEqual(cluster.core(1).commit, at(1, 0))
 })
 
-test('R5: what was said before the damage counts for nothing when it arrives after', () => {
+test('R5: a message sent before the damage is ignored if it arrives afterwards', () => {
   const cluster = three()
   cluster.append(1)
   cluster.pump(1)
@@ -161,9 +161,9 @@ test('R5: what was said before the damage counts for nothing when it arrives aft
   assert.deepEqual(cluster.core(1).commit, at(1, 0))
 })
 
-test('R5: what others hold must reach the commit, or what it held itself is lost', () => {
+test('R5: the other replicas must hold the commit before a suspect heals, or its entries would be lost', () => {
   const cluster = three()
-  // Committed by 1 and 3; node 2 comes to hold a part of it.
+  // Nodes 1 and 3 commit these entries, and node 2 later receives only some of them.
   cluster.cut(1, 2)
   cluster.append(1, 3)
   cluster.settle()
@@ -185,7 +185,7 @@ test('R5: what others hold must reach the commit, or what it held itself is lost
   assert.equal(cluster.core(3).suspect, false)
 })
 
-test('R5: the confirmation may come last, in a group that rests', () => {
+test('R5: a suspect heals in an idle group when the confirmation arrives last', () => {
   const cluster = three()
   damaged(cluster, 3)
   cluster.cut(1, 2)
@@ -198,16 +198,16 @@ test('R5: the confirmation may come last, in a group that rests', () => {
   assert.equal(suspicionOf(cluster, 3), undefined)
 })
 
-test('R5: every other voter must have answered since, or a vote that was forgotten loses data', () => {
+test("R5: every other voter must respond after the suspect's return, or a forgotten vote loses data", () => {
   const cluster = new Cluster({ voters: 5 })
   forgottenVote(cluster)
   assert.equal(cluster.node(4).durable.hardState.suspect, true)
-  // Its old vote makes node 5 leader; what only 1 and 2 hold was not committed.
+  // The forgotten vote makes node 5 leader. The entries that only nodes 1 and 2 hold were not committed.
   assert.equal(cluster.core(5).role, 'leader')
   assert.deepEqual(cluster.core(1).commit, at(1, 0))
 })
 
-test('R5: a vote for a candidacy that was forgotten is none for the next one', () => {
+test('R5: a vote for a forgotten candidacy does not count for the next one', () => {
   const cluster = new Cluster({ voters: 3, random: randomOf(1) })
   forgottenCandidacy(cluster)
   assert.equal(cluster.core(2).role, 'candidate')
@@ -215,7 +215,7 @@ test('R5: a vote for a candidacy that was forgotten is none for the next one', (
   assert.deepEqual(cluster.core(1).commit, at(1, 1))
 })
 
-test('R5: five voters, two suspects: both are whole again once all answer', () => {
+test('R5: two suspects among five voters both heal once all voters respond', () => {
   const cluster = ledByFirst(new Cluster({ voters: 5 }))
   cluster.append(1, 2)
   cluster.settle()
@@ -228,13 +228,13 @@ test('R5: five voters, two suspects: both are whole again once all answer', () =
   }
 })
 
-test('R5: its vote in the term that made it whole is spent', () => {
+test('R5: a healed replica cannot vote again in the term in which it was healed', () => {
   const cluster = three()
   damaged(cluster, 3)
   cluster.connect(1, 3)
   cluster.settle()
   assert.equal(cluster.node(3).durable.hardState.votedFor, 1)
-  // Not even a restart gives it back.
+  // A restart does not free the vote either.
   crashSeen(cluster, 3)
   cluster.start(3)
   const message = { kind: 'vote', term: asLeaderEpoch(1), end: at(1, 99), candidacy: 1 } as const
@@ -247,7 +247,7 @@ test('R5: its vote in the term that made it whole is spent', () => {
   )
 })
 
-test('R5: whoever is damaged again must be confirmed again', () => {
+test('R5: a replica that is damaged again must be confirmed again', () => {
   const cluster = ledByFirst(new Cluster({ voters: 5 }))
   cluster.cut(1, 5)
   damaged(cluster, 4)
@@ -264,7 +264,7 @@ test('R5: whoever is damaged again must be confirmed again', () => {
   assert.equal(cluster.core(4).suspect, false)
 })
 
-test('R5, R10: it must have the log start too, durably', () => {
+test('R5, R10: a suspect heals only once it also has the log start offset durably', () => {
   const cluster = three()
   cluster.append(1, 2)
   cluster.settle()
@@ -285,7 +285,7 @@ test('R5, R10: it must have the log start too, durably', () => {
   assert.equal(cluster.node(3).durable.logStart, offset)
 })
 
-test('R5: a leader takes no suspect replica for its successor', () => {
+test('R5: a leader does not transfer leadership to a suspect', () => {
   const cluster = three()
   cluster.cut(1, 2)
   damaged(cluster, 3)
@@ -296,7 +296,7 @@ test('R5: a leader takes no suspect replica for its successor', () => {
   assert.equal(cluster.core(1).acceptsAppends, true)
 })
 
-/** Node 3 was damaged and got everything again; that it is whole is on its way to it. */
+/** Node 3 was damaged and has caught up. Its `ClearRequest` is in flight. */
 function aboutToBeTold(): Cluster {
   const cluster = three()
   cluster.append(1)
@@ -312,7 +312,7 @@ function aboutToBeTold(): Cluster {
   return cluster
 }
 
-test('R5: one that is cut off before it is told that it is whole is told again', () => {
+test('R5: the clear request is resent to a suspect that disconnects before receiving it', () => {
   const cluster = aboutToBeTold()
   cluster.cut(1, 3)
   cluster.connect(1, 3)
@@ -320,7 +320,7 @@ test('R5: one that is cut off before it is told that it is whole is told again',
   assert.equal(cluster.core(3).suspect, false)
 })
 
-test('R5: one that loses its log once more before it is told that it is whole is told again', () => {
+test('R5: the clear request is resent to a suspect that loses its log again before receiving it', () => {
   const cluster = aboutToBeTold()
   cluster.distrust(3)
   cluster.settle()
@@ -328,7 +328,7 @@ test('R5: one that loses its log once more before it is told that it is whole is
   assert.deepEqual(cluster.node(3).durable.end, cluster.core(1).end)
 })
 
-/** Node 3 was told that it is whole, and that is not durable yet. */
+/** Node 3 has received its `ClearRequest`, but the change is not durable yet. */
 function cleared(): Cluster {
   const cluster = three()
   damaged(cluster, 3)
@@ -342,7 +342,7 @@ function cleared(): Cluster {
   return cluster
 }
 
-test('R5: cleared and cut off before it could say so: it counts again later', () => {
+test('R5: a replica that is cleared and disconnects before reporting it counts again later', () => {
   const cluster = cleared()
   cluster.cut(1, 3)
   cluster.settle()
@@ -357,22 +357,22 @@ test('R5: cleared and cut off before it could say so: it counts again later', ()
   lead(cluster, 1)
 })
 
-test('R5: a leader with nothing to send still hears that a replica is whole, whatever it heard while that was not durable', () => {
+test('R5: an idle leader learns that a replica has healed, despite acknowledgements sent before that was durable', () => {
   const cluster = cleared()
-  // Storage has something else to say first.
+  // Storage first reports a state in which the replica is still a suspect.
   cluster.durable(cluster.node(3))
   cluster.settle()
   assert.equal(suspicionOf(cluster, 3), undefined)
 })
 
-test('R5: one that forgets its log before it has answered what it was asked is served again', () => {
+test('R5: replication resumes to a follower that discards its log before answering a pending request', () => {
   const cluster = new Cluster({ voters: 3 })
   cluster.connect(1, 2)
   cluster.elect(1)
   cluster.settle()
   cluster.connect(1, 3)
   cluster.pump(1)
-  // Its term is not durable yet, so it says nothing.
+  // Its term is not durable yet, so it does not acknowledge.
   deliverAll(cluster, { from: 1, to: 3 })
   assert.deepEqual(cluster.inFlight({ from: 3 }), [])
   cluster.distrust(3)
@@ -381,7 +381,7 @@ test('R5: one that forgets its log before it has answered what it was asked is s
   assert.deepEqual(cluster.core(3).end, cluster.core(1).end)
 })
 
-/** Everything passes but what the leader says of who is whole: that goes another way than entries. */
+/** Delivers all messages except those of `kind`. Clear requests travel separately from entries, so they can be delayed. */
 function settleWithout(cluster: Cluster, kind: string, enough: () => boolean = () => false): void {
   for (let rounds = 0; rounds < 1000 && !enough(); rounds++) {
     const next = cluster.inFlight().find(({ message }) => message.kind !== kind)
@@ -393,7 +393,7 @@ function settleWithout(cluster: Cluster, kind: string, enough: () => boolean = (
   }
 }
 
-test('R5: what was said of an earlier return does not make a replica whole after the next', () => {
+test('R5: a clear request for an earlier return does not heal the replica after a later one', () => {
   const cluster = three()
   damaged(cluster, 3)
   for (const other of [1, 2]) cluster.connect(other, 3)
@@ -424,7 +424,7 @@ test('R5: what was said of an earlier return does not make a replica whole after
   assert.equal(cluster.core(3).suspect, false)
 })
 
-test('R5: how often a log was forgotten in one term says nothing in the next', () => {
+test('R5: the round in which a log was discarded in one term does not affect the next term', () => {
   const cluster = three()
   for (let times = 0; times < 3; times++) {
     cluster.distrust(3)

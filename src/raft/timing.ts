@@ -1,18 +1,21 @@
-// The times that the core waits for, all in milliseconds. The driver may change what they return as it measures.
+// The timeouts of the Raft core, in milliseconds. The driver may adjust them at run time from measured latencies.
 
 export interface RaftTiming {
-  /** Between candidates: a little over two journal commits and a round trip (architecture, "Liveness belongs to nodes"). */
+  /**
+   * The delay between successive candidates: a little over two journal commits and a round trip (architecture, "Liveness belongs to
+   * nodes").
+   */
   readonly rankStepMs: number
-  /** The same in a new group, where who goes first may create its replica that much later than the others. */
+  /** Replaces `rankStepMs` in a new group, where a preferred voter may create its replica this much later than the others. */
   readonly firstStepMs: number
-  /** Before an election that got nowhere is tried again. */
+  /** The base delay before a failed election is retried. */
   readonly retryMs: number
-  /** How long a leader that made itself known may take to claim the group (law R8). */
+  /** How long a leader known only from a message may take to announce the group in its node's heartbeat (law R8). */
   readonly claimMs: number
-  /** A leader without a quorum steps down after it. */
+  /** The check-quorum timeout, after which a leader without a quorum steps down. */
   readonly quorumMs: number
-  /** Before a follower that deferred is asked again. */
+  /** The delay before the leader retries a follower that deferred an append. */
   readonly deferMs: number
-  /** A transfer that has not happened by then is called off. */
+  /** The timeout after which a leadership transfer is aborted. */
   readonly transferMs: number
 }

@@ -1,4 +1,5 @@
-// Law R10: a follower that ends where its leader has no tombstones any more would keep what they ended. It begins anew.
+// Tests of log resets (law R10). A follower whose log ends below the leader's removed tombstones would keep the deleted keys, so it
+// is reset.
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
@@ -8,10 +9,10 @@ import { Cluster } from './testing/cluster.ts'
 import { crashSeen, deliverAll, ledByFirst } from './testing/scripts.ts'
 import { ACK, APPEND, at, kinds, NOW, Single, term } from './testing/single.ts'
 
-/** Where the tombstone of key 1 lies: batch v7. */
+/** The offset of batch v7, the tombstone of key 1. */
 const TOMBSTONE = asOffset(12)
 
-/** Node 3 holds v1 to v3 only; node 1 leads, and has neither v1 nor v7, which ended its key. */
+/** Node 3 holds only v1 to v3. The leader, node 1, has compacted away v1 and its tombstone v7. */
 function behind(): Cluster {
   const cluster = ledByFirst(new Cluster({ voters: 3 }))
   cluster.append(1, 3)
@@ -28,7 +29,7 @@ function behind(): Cluster {
 
 const valuesOf = (cluster: Cluster, id: number): string[] => cluster.node(id).durable.batches.map(({ value }) => value)
 
-test('a follower that ends below them begins anew: message by message', () => {
+test('a follower that ends below the removed tombstones is reset, message by message', () => {
   const cluster = behind()
   cluster.trace.length = 0
   cluster.connect(1, 3)
@@ -49,7 +50,7 @@ test('a follower that ends below them begins anew: message by message', () => {
   assert.equal(cluster.node(3).durable.tombstonesRemovedBelow, 13)
 })
 
-test('one that holds them goes on where it is', () => {
+test('a follower that holds the tombstones keeps its log', () => {
   const cluster = ledByFirst(new Cluster({ voters: 3 }))
   cluster.append(1, 8)
   cluster.settle()
@@ -65,7 +66,7 @@ test('one that holds them goes on where it is', () => {
   assert.ok(valuesOf(cluster, 3).includes('v1'))
 })
 
-test('its log before counts until the new one is durable: a crash in between begins anew again', () => {
+test('the old log counts until the new one is durable, so a crash in between causes another reset', () => {
   const cluster = behind()
   cluster.connect(1, 3)
   cluster.pump(1)
@@ -80,9 +81,9 @@ test('its log before counts until the new one is durable: a crash in between beg
   assert.deepEqual(valuesOf(cluster, 3), valuesOf(cluster, 1))
 })
 
-test('tombstones that go while it catches up have it begin anew once more', () => {
+test('tombstones that are removed while a follower catches up cause another reset', () => {
   const cluster = behind()
-  // v2 and v8: the tombstone of key 2.
+  // Compact away v2 and v8, the tombstone of key 2.
   cluster.connect(1, 3)
   cluster.pump(1)
   deliverAll(cluster, { to: 3 })
@@ -103,7 +104,7 @@ test('tombstones that go while it catches up have it begin anew once more', () =
   assert.deepEqual(valuesOf(cluster, 3), ['v3', 'v4', 'v5', 'v6', 'v9'])
 })
 
-test('a crash of one that began anew costs what was not durable, and no more', () => {
+test('a crash after a reset loses only what was not durable', () => {
   const cluster = behind()
   cluster.connect(1, 3)
   cluster.pump(1)
@@ -114,7 +115,7 @@ test('a crash of one that began anew costs what was not durable, and no more', (
   deliverAll(cluster, { to: 3 })
   cluster.sync(3)
   deliverAll(cluster, { to: 1 })
-  // What comes now is lost with it.
+  // The next batch is lost in the crash.
   cluster.pump(1, { messages: 1, batches: 1 })
   deliverAll(cluster, { to: 3 })
   crashSeen(cluster, 3)
@@ -127,7 +128,7 @@ test('a crash of one that began anew costs what was not durable, and no more', (
   assert.deepEqual(cluster.core(1).followers.get(asNodeId(3))?.match, cluster.core(1).end)
 })
 
-test('R5: one that began anew and then can not rely on its log begins anew once more, and is whole again', () => {
+test('R5: a reset follower that then discards its log is reset again, and heals', () => {
   const cluster = behind()
   cluster.connect(1, 3)
   cluster.settle()
@@ -141,7 +142,7 @@ test('R5: one that began anew and then can not rely on its log begins anew once 
   assert.equal(cluster.core(3).suspect, false)
 })
 
-test('R5: one that began anew and then lost everything begins anew once more', () => {
+test('R5: a reset follower that then loses all its state is reset again', () => {
   const cluster = behind()
   cluster.connect(1, 3)
   cluster.settle()
@@ -156,7 +157,7 @@ test('R5: one that began anew and then lost everything begins anew once more', (
   assert.equal(cluster.core(3).suspect, false)
 })
 
-// One replica by itself. Its log is of epoch 1, from 0 to 6.
+// Tests of a single replica, whose log has offsets 0 to 6 of epoch 1.
 
 const INSTALL: InstallRequest = {
   kind: 'install',
@@ -169,7 +170,7 @@ const INSTALL: InstallRequest = {
   snapshot: undefined,
 }
 
-test('the follower says that it began anew only once that is durable, and its commit begins anew too', () => {
+test('a follower reports a reset only once it is durable, and its commit is reset too', () => {
   const single = new Single()
   single.receive(2, { ...APPEND, commit: at(1, 4) })
   assert.deepEqual(single.raft.commit, at(1, 4))
@@ -186,7 +187,7 @@ test('the follower says that it began anew only once that is durable, and its co
   assert.ok(ack.kind === 'ack' && ack.begunBelow === 8)
 })
 
-test('asked a second time by the same leader it stays as it is', () => {
+test('a repeated install from the same leader does not reset the log again', () => {
   const single = new Single()
   single.receive(2, INSTALL)
   single.sync()
@@ -195,7 +196,7 @@ test('asked a second time by the same leader it stays as it is', () => {
   assert.deepEqual(kinds(again), ['ack to 2'])
 })
 
-test('asked again because retention passed it by meanwhile it begins anew there', () => {
+test('a second install resets the log again if retention has passed the follower meanwhile', () => {
   const single = new Single()
   single.receive(2, INSTALL)
   single.sync()
@@ -208,7 +209,7 @@ test('asked again because retention passed it by meanwhile it begins anew there'
   assert.deepEqual(single.raft.end, at(1, 20))
 })
 
-test('a log that holds what is to be kept stays, and says so', () => {
+test('a log that holds the `keep` position is kept, and acknowledged', () => {
   const single = new Single()
   const { log, send } = single.receive(2, { ...INSTALL, keep: at(1, 6) })
   assert.deepEqual(log, [])
@@ -217,7 +218,7 @@ test('a log that holds what is to be kept stays, and says so', () => {
   assert.deepEqual(ack.accepted, at(1, 6))
 })
 
-test('what was deleted here stays deleted: the leader hears of the log start first', () => {
+test('an install does not undo a local deletion: the follower reports its log start offset first', () => {
   const single = new Single({ logStart: 3 })
   const refused = single.receive(2, INSTALL)
   assert.deepEqual(refused.log, [])
@@ -236,12 +237,12 @@ test('what was deleted here stays deleted: the leader hears of the log start fir
   assert.equal(leader.raft.logStart, 3)
   leader.local = { ...leader.local, tombstonesRemovedBelow: asOffset(5) }
   const plan = leader.next(2)
-  // Storage is yet to hear of it.
+  // Storage has not applied the new log start offset yet.
   assert.equal(leader.local.localStart, 0)
   assert.ok(plan?.kind === 'install' && plan.logStart === 3 && plan.begin === 3)
 })
 
-test('what it acknowledged before it began anew counts no more', () => {
+test("a follower's acknowledgements from before its reset no longer count", () => {
   const leader = new Single().lead()
   const follower = () => leader.raft.followers.get(asNodeId(2))!
   leader.send(2)
@@ -249,12 +250,12 @@ test('what it acknowledged before it began anew counts no more', () => {
   assert.deepEqual(follower().match, at(2, 6))
   leader.receive(2, { ...ACK, durable: at(1, 0), accepted: at(1, 0), begunBelow: asOffset(5) })
   assert.deepEqual(follower().match, at(1, 0))
-  // Said before, and late.
+  // An acknowledgement from before the reset arrives late.
   leader.receive(2, { ...ACK, durable: at(2, 6), accepted: at(2, 6) })
   assert.deepEqual(follower().match, at(1, 0))
 })
 
-test('what it acknowledged since then is not taken back, by what was said before nor by a reconnect', () => {
+test('acknowledgements after a reset are not undone by stale messages or by a reconnect', () => {
   const leader = new Single().lead()
   leader.send(2)
   const match = () => leader.raft.followers.get(asNodeId(2))!.match
@@ -270,7 +271,7 @@ test('what it acknowledged since then is not taken back, by what was said before
   assert.deepEqual(match(), at(2, 6))
 })
 
-test('another leader is not told of what this one had begun anew', () => {
+test('a reset by one leader is not reported to the next', () => {
   const single = new Single()
   single.receive(2, INSTALL)
   single.sync()
@@ -279,7 +280,7 @@ test('another leader is not told of what this one had begun anew', () => {
   assert.ok(ack.kind === 'ack' && ack.begunBelow === 0)
 })
 
-test('R5: who distrusts its log begins anew at its start, as a suspect, and acknowledges nothing before it is asked', () => {
+test('R5: a replica that distrusts its log resets it, becomes a suspect, and acknowledges only when asked', () => {
   const single = new Single({ logStart: 2 })
   const starts = [{ epoch: term(2), start: asOffset(6) }]
   single.receive(2, { ...APPEND, term: term(2), starts })
@@ -295,7 +296,7 @@ test('R5: who distrusts its log begins anew at its start, as a suspect, and ackn
   assert.deepEqual(kinds(single.sync()), [])
 })
 
-test('R5: who distrusts its log is no candidate any more', () => {
+test('R5: a candidate that distrusts its log stops campaigning', () => {
   const single = new Single()
   single.campaign()
   single.step({ kind: 'distrust' })
@@ -303,7 +304,7 @@ test('R5: who distrusts its log is no candidate any more', () => {
   assert.deepEqual(kinds(single.sync()), [])
 })
 
-test('a log start that lies above this log is not taken', () => {
+test('a reported log start offset above the log end is not adopted', () => {
   const leader = new Single().lead()
   leader.send(2)
   const fields = { end: at(1, 9), epochs: [{ epoch: term(1), start: asOffset(0) }] }

@@ -26,7 +26,7 @@ function ask(cluster: Cluster, to: readonly number[]): void {
   cluster.step(cluster.node(1), { kind: 'change-voters', to: votersOf(to), nowMs: cluster.nowMs })
 }
 
-/** Node 1 has won the election and appended the joint start, and has sent it to nobody. */
+/** Advances until node 1 has won the election and appended the joint start, but not yet sent it. */
 function beginJoint(cluster: Cluster, to: readonly number[]): void {
   ask(cluster, to)
   cluster.tick(1)
@@ -71,7 +71,7 @@ test('a follower is replaced through a joint epoch, without waiting for any time
   assert.deepEqual([cluster.nowMs, cluster.core(3).isVoter], [nowMs, false])
 })
 
-test('a leader outside the new set hands over, and a member of it finishes', () => {
+test('a leader outside the new set transfers leadership, and a member of that set finishes the change', () => {
   const cluster = started(3, 1)
   const { nowMs } = cluster
   ask(cluster, [4, 2, 3])
@@ -79,7 +79,7 @@ test('a leader outside the new set hands over, and a member of it finishes', () 
   assert.equal(cluster.nowMs, nowMs)
 })
 
-test('a leader that hands over leads until its successor has won', () => {
+test('a leader that transfers leadership leads until its successor has won', () => {
   const cluster = started(3, 1)
   beginJoint(cluster, [4, 2, 3])
   cluster.settle()
@@ -104,7 +104,7 @@ test("a new member is ready only once it holds the start of the leader's epoch d
   assert.equal(single.raft.canChangeVoters(votersOf([1, 2, 4])), true)
 })
 
-test('a drain that does not commit in time is cancelled, and appends flow until the next attempt', () => {
+test('a drain that does not commit in time is cancelled, and appends resume until the next attempt', () => {
   const cluster = started(3, 1)
   beginJoint(cluster, [1, 2, 4])
   cluster.settle()
@@ -116,7 +116,7 @@ test('a drain that does not commit in time is cancelled, and appends flow until 
   }
 })
 
-test('a change waits for new members that answer, and for the previous change', () => {
+test('a change waits until the new members respond and the previous change has finished', () => {
   const cluster = started(3, 2)
   const can = (to: number[]): boolean => cluster.core(1).canChangeVoters(votersOf(to))
   kill(cluster, 5)
@@ -146,7 +146,7 @@ test('appends resume at once if a new member dies while the leader drains', () =
   assert.deepEqual(finish(cluster), { leader: 1, voters: '1,2,3' })
 })
 
-test('a learner gets committed entries only, counts for nothing, and never campaigns', () => {
+test('a learner gets committed entries only, counts in no quorum, and never campaigns', () => {
   const cluster = started(3, 1)
   const { commit } = cluster.core(1)
   cluster.append(1)
@@ -222,7 +222,7 @@ test('R10: a change does not finish before a majority of the new set has the log
   assert.deepEqual(finish(cluster), { leader: 1, voters: '1,2' })
 })
 
-test('R5: in a joint epoch a suspect heals only once every voter of both sets was seen', () => {
+test('R5: in a joint epoch, a suspect heals only once every voter of both sets has responded', () => {
   const cluster = started(5, 1)
   beginJoint(cluster, [1, 2, 3, 4, 6])
   cluster.settle()
@@ -274,7 +274,7 @@ test('accepting loss drops the floor, and can restore the voters', () => {
   assert.deepEqual(kinds(single.tick()), ['pre-vote to 4', 'pre-vote to 5'])
 })
 
-test('a tombstone keeps the floor, the term and a spent vote, also when only the epoch is known', () => {
+test('a replica tombstone keeps the floor, the term and a used vote, even if only the epoch is known', () => {
   const removal = { self: asNodeId(3), epoch: term(5) }
   const least = { term: 5, votedFor: 3, suspect: false, floor: at(5, 0) }
   assert.deepEqual(tombstoneOf(removal), least)
@@ -306,7 +306,7 @@ test('a deleted replica does not elect an old voter that never heard of the chan
   assert.throws(() => run(NO_VOTE), /lead epoch 2/)
 })
 
-/** In every other schedule, so that more changes come to an end. */
+/** Lower fault rates for every second schedule, so that more changes complete. */
 const CALM = {
   name: 'calm',
   focus: { crash: 0.2, cut: 0.2, partition: 0.2, fill: 0.1, fitness: 0.1, transfer: 0.2, time: 0.4, compact: 6 },

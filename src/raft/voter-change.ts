@@ -37,7 +37,7 @@ export class VoterChange<B extends BatchRef> {
   /** Appends are paused until the log is committed; then the leader campaigns to begin an epoch with `voters`. */
   #drain: { readonly voters: VoterSet; readonly untilMs: number } | undefined
   #deadlineMs = Infinity
-  /** After an attempt that failed, appends flow at least until then. */
+  /** After a failed attempt, no new drain pauses appends before this time. */
   #backoffUntilMs = 0
   /** Counts the leadership transfers that were tried, so that each one picks another successor. */
   #transfers = 0
@@ -58,7 +58,7 @@ export class VoterChange<B extends BatchRef> {
     return this.#drain !== undefined
   }
 
-  /** The previous change and this leader's epoch start are committed, and every new member is ready. */
+  /** True if the previous change and this leader's epoch start are committed, and every new member is ready. */
   canBegin(to: readonly Voter[]): boolean {
     const { voters } = this.#tracker
     if (voters.isJoint || this.isDraining || !this.#tracker.isEstablished) return false
@@ -71,7 +71,10 @@ export class VoterChange<B extends BatchRef> {
     this.#startDrain(new VoterSet(this.#tracker.voters.current, to), nowMs)
   }
 
-  /** A start with this joint pair is committed, and deleted records cannot come back once C′ is alone. */
+  /**
+   * True if a start with this joint pair is committed, and a majority of C′ has the log start offset, so deleted records cannot
+   * reappear.
+   */
   mayFinish(): boolean {
     return this.#replica.isJointCommitted() && this.#tracker.nextSetHasLogStart()
   }
@@ -82,8 +85,8 @@ export class VoterChange<B extends BatchRef> {
   }
 
   /**
-   * Called when progress has changed. It only moves the deadline: the campaign begins in a step of its own, so that the driver
-   * answers the committed appends while this replica still leads.
+   * Called when progress has changed. It only moves the deadline: the campaign begins in a later step, so that the driver responds to
+   * the committed appends while this replica still leads.
    */
   progressed(nowMs: number): void {
     const drain = this.#drain
@@ -130,7 +133,7 @@ export class VoterChange<B extends BatchRef> {
     const { commit, log, self } = this.#replica
     if (comparePositions(commit, log.end) < 0) return false
     if (!voters.isJoint) return this.mayFinish()
-    // The joint start is then all that the new set has to fetch while appends are paused.
+    // Wait until both sets have caught up, so that the new set has to fetch only the joint start while appends are paused.
     return voters.hasQuorum((node) => {
       const match = this.#tracker.follower(node)?.match
       return node === self || (match !== undefined && comparePositions(match, log.end) >= 0)
@@ -141,7 +144,7 @@ export class VoterChange<B extends BatchRef> {
     return members.every(({ nodeId }) => this.#tracker.voters.has(nodeId) || this.#isReady(nodeId))
   }
 
-  /** It is reachable, is not suspect, and durably holds this epoch's start. */
+  /** Whether the node is reachable, is not a suspect, and durably holds this epoch's start. */
   #isReady(node: NodeId): boolean {
     const progress = this.#tracker.follower(node)
     if (progress === undefined || !progress.answered || progress.suspect) return false
@@ -151,7 +154,7 @@ export class VoterChange<B extends BatchRef> {
   #handOver(nowMs: number): VoterChangeStep | undefined {
     const successors = this.#tracker.voters.final.nodes.filter((node) => this.#isReady(node) && this.#mayLead(node))
     if (successors.length === 0) return this.#retryLater(nowMs)
-    // A transfer that fails pauses appends for `transferMs`; they flow as long again before the next one.
+    // A failed transfer pauses appends for `transferMs`, so let them run equally long before the next attempt.
     this.#backoffUntilMs = nowMs + 2 * this.#timing.transferMs
     this.#deadlineMs = this.#backoffUntilMs
     return { kind: 'transfer', to: successors[this.#transfers++ % successors.length]! }

@@ -1,6 +1,4 @@
-// The header's readers and writers against DataView, stamping, and walking concatenated batches.
-
-// The header fields against a batch laid out by hand; stamping; summaries.
+// Tests the batch header accessors against DataView, as well as offset stamping and iteration over concatenated batches.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -103,7 +101,7 @@ test('concatenated batches are found, stamped contiguously and summarised', () =
   ])
 })
 
-test('a batch that is not whole is not taken for one', () => {
+test('an incomplete batch is not mistaken for a complete one', () => {
   const bytes = rawBatch(3, 0)
   for (let cut = 0; cut < bytes.length; cut++) {
     assert.equal(header.wholeBatchBytesAt(bytes.subarray(0, cut), 0), undefined)

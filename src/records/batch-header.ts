@@ -1,7 +1,7 @@
-// The header of a v2 record batch, read in place: where its fields lie, cheap readers at a position in a buffer, and the
-// only two fields a log stamps (base offset and leader epoch, both outside the CRC). Bytes from 21 on are the producer's.
-// The layout is Kafka's message format v2 (KIP-98; Kafka's `DefaultRecordBatch`). The readers work on the bytes
-// themselves, since a DataView per batch costs an allocation; they trust nothing but that the header lies in the buffer.
+// Reads the header of a v2 record batch in place, and stamps the only two fields that a log assigns: base offset and leader epoch,
+// both outside the CRC. The bytes from 21 on belong to the producer. The layout is Kafka's message format v2 (KIP-98; Kafka's
+// `DefaultRecordBatch`). The readers index the bytes directly, because a DataView per batch costs an allocation. They assume only
+// that the header lies within the buffer.
 
 import { assert } from '../base/assert.ts'
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type Offset } from '../base/brand.ts'
@@ -23,7 +23,7 @@ export const BASE_SEQUENCE_AT = 53
 export const RECORD_COUNT_AT = 57
 /** Bytes of the whole header; the records (or their compressed form) start here. */
 export const BATCH_HEADER_BYTES = 61
-/** Of a whole batch, whatever a topic allows: it has to fit into one frame between nodes. */
+/** The hard limit on a batch's size, regardless of topic configs. A batch must fit in one inter-node frame. */
 export const BATCH_BYTES_MAX = 120 << 20
 /** Bytes before and including the length field: base offset and length. */
 export const BATCH_LENGTH_OVERHEAD = 12
@@ -53,7 +53,7 @@ export function int32At(bytes: Uint8Array, at: number): number {
   return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!
 }
 
-/** Exact within ±(2^53 − 1). Anything beyond comes out rounded and is no safe integer, so `Number.isSafeInteger` tells. */
+/** Reads an int64, exactly within ±(2^53 − 1). A value beyond that is rounded, which `Number.isSafeInteger` detects. */
 export function int64At(bytes: Uint8Array, at: number): number {
   const high = int32At(bytes, at)
   const low = int32At(bytes, at + 4)
@@ -111,7 +111,7 @@ export const isLogAppendTimeAt = (bytes: Uint8Array, at: number): boolean =>
 
 export const lastOffsetDeltaAt = (bytes: Uint8Array, at: number): number => int32At(bytes, at + LAST_OFFSET_DELTA_AT)
 
-/** Inclusive. Kept by compaction, even where the last record is gone. */
+/** The batch's last offset, inclusive. Compaction preserves it even if it removes the last record. */
 export const lastOffsetAt = (bytes: Uint8Array, at: number): Offset =>
   asOffset(baseOffsetAt(bytes, at) + lastOffsetDeltaAt(bytes, at))
 
@@ -122,8 +122,8 @@ export const nextOffsetAt = (bytes: Uint8Array, at: number): Offset => asOffset(
 export const baseTimestampAt = (bytes: Uint8Array, at: number): number => int64At(bytes, at + BASE_TIMESTAMP_AT)
 
 /**
- * Milliseconds since 1970; -1 where the batch holds no timestamp. A batch of another log may have any int64 there, and the journal, the
- * indexes and the manifests hold only what a produced batch can have. So the value is clamped to [-1, 2^53 − 1].
+ * The maximum timestamp in epoch milliseconds, or -1 if there is none. It is clamped to [-1, 2^53 − 1], because a copied batch may
+ * hold any int64, while the journal, indexes and manifests support only that range.
  */
 export function maxTimestampAt(bytes: Uint8Array, at: number): number {
   const ms = int64At(bytes, at + MAX_TIMESTAMP_AT)
@@ -131,10 +131,10 @@ export function maxTimestampAt(bytes: Uint8Array, at: number): number {
   return ms > Number.MAX_SAFE_INTEGER ? Number.MAX_SAFE_INTEGER : ms
 }
 
-/** -1 when the producer is not idempotent. Rounded beyond ±2^53, which only a batch of another log can be. */
+/** The producer id, or -1 if the producer is not idempotent. It is rounded beyond ±2^53, which occurs only in copied batches. */
 export const producerIdAt = (bytes: Uint8Array, at: number): number => int64At(bytes, at + PRODUCER_ID_AT)
 
-/** A bigint only beyond the safe integers, so equal ids are the same key of a map. */
+/** The exact producer id. It is a bigint only beyond the safe integers, so equal ids are always equal map keys. */
 export function exactProducerIdAt(bytes: Uint8Array, at: number): number | bigint {
   const producerId = producerIdAt(bytes, at)
   return Number.isSafeInteger(producerId) ? producerId : bigInt64At(bytes, at + PRODUCER_ID_AT)
@@ -144,31 +144,31 @@ export const producerEpochAt = (bytes: Uint8Array, at: number): number => int16A
 
 export const baseSequenceAt = (bytes: Uint8Array, at: number): number => int32At(bytes, at + BASE_SEQUENCE_AT)
 
-/** Sequences wrap from 2^31 − 1 to 0. */
+/** The sequence number of the batch's last record, or -1. Sequence numbers wrap from 2^31 − 1 to 0. */
 export const lastSequenceAt = (bytes: Uint8Array, at: number): number => {
   const base = baseSequenceAt(bytes, at)
   return base < 0 ? NO_SEQUENCE : sequencePlus(base, lastOffsetDeltaAt(bytes, at))
 }
 
-/** `sequence` moved on by `count` (≥ 0), wrapping from 2^31 − 1 to 0. */
+/** Advances `sequence` by `count` (≥ 0), wrapping from 2^31 − 1 to 0. */
 export function sequencePlus(sequence: number, count: number): number {
   return (sequence + count) & 0x7fff_ffff
 }
 
 export const recordCountAt = (bytes: Uint8Array, at: number): number => int32At(bytes, at + RECORD_COUNT_AT)
 
-/** Stamps base offset and leader epoch in place. Both lie outside the CRC, so it stays right. */
+/** Sets the base offset and leader epoch in place. Both lie outside the CRC, so it stays valid. */
 export function stampBatch(bytes: Uint8Array, at: number, baseOffset: Offset, leaderEpoch: LeaderEpoch): void {
   putInt64(bytes, at + BASE_OFFSET_AT, baseOffset)
   putInt32(bytes, at + LEADER_EPOCH_AT, leaderEpoch)
 }
 
-/** What a log must know of a batch without parsing it again. */
+/** The header fields that a log needs, extracted so that the batch is not parsed again. */
 export interface BatchSummary {
   readonly baseOffset: Offset
   /** Inclusive. */
   readonly lastOffset: Offset
-  /** Of the whole batch, header included. */
+  /** The size of the whole batch, including the header. */
   readonly bytes: number
   /** -1 where the batch holds no timestamp. */
   readonly maxTimestampMs: number
@@ -185,8 +185,8 @@ export function summarizeBatch(bytes: Uint8Array, at: number): BatchSummary {
 }
 
 /**
- * Bytes of the whole batch at `at`, or undefined when `bytes` does not hold all of it or its length field can't be one.
- * For bytes that may end in the middle of a batch (a fetch answer, the tail of a segment).
+ * Returns the size of the batch at `at`, or undefined if it is incomplete or its length field is invalid. Use it on bytes that may
+ * end in the middle of a batch, such as a fetch response or the tail of a segment.
  */
 export function wholeBatchBytesAt(bytes: Uint8Array, at: number): number | undefined {
   if (at + BATCH_HEADER_BYTES > bytes.length) return undefined
@@ -194,7 +194,7 @@ export function wholeBatchBytesAt(bytes: Uint8Array, at: number): number | undef
   return length < BATCH_HEADER_BYTES || at + length > bytes.length ? undefined : length
 }
 
-/** Where each of the concatenated batches starts. The bytes must be whole batches, validated before. */
+/** Yields the start position of each concatenated batch. The batches must be complete and already validated. */
 export function* batchesIn(bytes: Uint8Array): Generator<number, void, void> {
   let at = 0
   while (at < bytes.length) {
@@ -213,10 +213,7 @@ export function summarizeBatches(bytes: Uint8Array): BatchSummary[] {
   return summaries
 }
 
-/**
- * Stamps concatenated batches, whose base offsets are contiguous from any base, so that the first starts at `baseOffset`;
- * returns their summaries as stamped.
- */
+/** Assigns contiguous offsets from `baseOffset`, and the leader epoch, to concatenated batches in place. Returns their summaries. */
 export function stampBatches(bytes: Uint8Array, baseOffset: Offset, leaderEpoch: LeaderEpoch): BatchSummary[] {
   let summaries: BatchSummary[] | undefined
   let next = baseOffset
@@ -225,7 +222,7 @@ export function stampBatches(bytes: Uint8Array, baseOffset: Offset, leaderEpoch:
     stampBatch(bytes, at, next, leaderEpoch)
     const summary = summarizeBatch(bytes, at)
     at += summary.bytes
-    // Mostly there is one, and summaries are kept as long as their bytes: an empty array that grows takes room for 17.
+    // There is usually one batch, and summaries are long-lived, so avoid pushing onto an empty array, which allocates capacity for 17.
     if (summaries === undefined) summaries = [summary]
     else summaries.push(summary)
     next = asOffset(summary.lastOffset + 1)

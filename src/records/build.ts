@@ -1,6 +1,6 @@
-// Builds v2 record batches: for the client's producer, and for the servers' own records (committed offsets, metadata,
-// transaction markers, voter changes). The batch comes out with base offset 0 and leader epoch -1, as a producer sends it;
-// the log stamps both. Layout: Kafka's `DefaultRecordBatch` and `DefaultRecord`.
+// Builds v2 record batches, for the client's producer and for the broker's own records (committed offsets, metadata, transaction
+// markers, voter changes). A new batch has base offset 0 and leader epoch -1, as a producer sends it; the log stamps both. The layout
+// is Kafka's `DefaultRecordBatch` and `DefaultRecord`.
 
 import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
@@ -26,7 +26,7 @@ export interface BatchOptions {
   readonly control?: boolean
 }
 
-/** An idempotent producer's claim on a batch. */
+/** The batch header fields that identify an idempotent producer and its sequence. */
 export interface ProducerStamp {
   readonly producerId: number
   readonly producerEpoch: number
@@ -48,12 +48,12 @@ export class BatchBuilder {
     return this.#count
   }
 
-  /** Of the batch as it would be without compression, header included. */
+  /** The current uncompressed size of the batch, including the header. */
   get bytes(): number {
     return this.#end
   }
 
-  /** What `append` would add to `bytes` for this record now. */
+  /** Returns how much `bytes` would grow if this record were appended next. */
   sizeOf(record: NewRecord): number {
     const body = this.#bodyBytes(record)
     return varintBytes(body) + body
@@ -82,7 +82,7 @@ export class BatchBuilder {
     this.#maxTimestampMs = Math.max(this.#maxTimestampMs, record.timestampMs)
   }
 
-  /** The finished batch, in memory of its own. At least one record must have been appended; the builder is spent. */
+  /** Returns the finished batch in a new buffer. At least one record must have been appended, and the builder must not be reused. */
   build(options: BatchOptions = {}): Uint8Array {
     assert(this.#count > 0, 'a batch without records')
     const codec = options.codec ?? 'none'
@@ -128,7 +128,7 @@ export function buildBatch(records: readonly NewRecord[], options: BatchOptions 
   return builder.build(options)
 }
 
-/** Header and payload as one new batch, its length and CRC put right. */
+/** Concatenates a header and a payload into a new batch, and sets its length and CRC. */
 export function sealBatch(head: Uint8Array, payload: Uint8Array): Uint8Array {
   const batch = new Uint8Array(header.BATCH_HEADER_BYTES + payload.length)
   batch.set(head)

@@ -1,5 +1,4 @@
-// How the decoders of compressed record data report bad input: thrown inside a codec, caught at its one door
-// (`decompress` in codecs.ts), which returns it as a result.
+// The error that decompressors throw on bad input. `decompress` in codecs.ts catches it and returns it as a result.
 
 export type CodecFaultKind = 'corrupt' | 'too-large'
 
@@ -20,5 +19,5 @@ export function tooLarge(maxBytes: number): CodecFault {
   return new CodecFault('too-large', `decompresses to more than ${maxBytes} bytes`)
 }
 
-/** `lenient`: also what breaks the format's rules in a way that Kafka's reader overlooks. */
+/** `lenient` also accepts the format violations that Kafka's reader ignores. */
 export type Strictness = 'strict' | 'lenient'

@@ -1,4 +1,4 @@
-// The codecs against themselves, against other implementations, and against hostile input.
+// Tests the compression codecs with round trips, against other implementations, and with hostile input.
 
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
@@ -23,7 +23,7 @@ function expand(codec: Codec, bytes: Uint8Array, maxBytes = MAX): Uint8Array {
   return result.bytes
 }
 
-/** Bytes with repetitions near and far, so that every kind of match turns up. */
+/** Generates bytes with near and far repetitions, so that every kind of match occurs. */
 const content = fc
   .array(
     fc.oneof(
@@ -37,7 +37,7 @@ const content = fc
   )
   .map((parts) => new Uint8Array(Buffer.concat(parts)))
 
-/** Several blocks of every codec, partly random, partly repetitive. */
+/** Returns partly random, partly repetitive data that spans several blocks in every codec. */
 function large(): Uint8Array {
   const bytes = new Uint8Array(300_000)
   let state = 1
@@ -54,7 +54,7 @@ test('codec ids are those of the batch attributes', () => {
 })
 
 for (const codec of CODECS) {
-  test(`${codec}: what is compressed comes back`, () => {
+  test(`${codec}: compressed data round-trips`, () => {
     fc.assert(
       fc.property(content, (bytes) => {
         assert.deepEqual(Buffer.from(expand(codec, compress(codec, bytes))), Buffer.from(bytes))
@@ -65,7 +65,7 @@ for (const codec of CODECS) {
   })
 }
 
-test('the output is bounded to the byte', () => {
+test('the output limit is enforced to the byte', () => {
   for (const codec of CODECS) {
     const bytes = large()
     const packed = compress(codec, bytes)
@@ -75,7 +75,7 @@ test('the output is bounded to the byte', () => {
   }
 })
 
-test('levels change the size', () => {
+test('the compression level affects the size', () => {
   const bytes = large()
   for (const codec of ['gzip', 'zstd'] as const) {
     assert.ok(compress(codec, bytes, 1).length > compress(codec, bytes, 9).length, codec)
@@ -109,7 +109,7 @@ test('snappy: others read what we write, and we read what they write, framed and
   property(large())
 })
 
-test('concatenated gzip members and zstd frames are one content', () => {
+test('concatenated gzip members and zstd frames decompress as one stream', () => {
   const a = Buffer.from('first, ')
   const b = Buffer.from('second')
   const both = Buffer.concat([a, b])
@@ -133,13 +133,13 @@ test('a second lz4 frame is refused, since Java reads only the first', () => {
   assert.equal(decompress('lz4', Buffer.concat([frame, frame]), MAX).kind, 'corrupt')
 })
 
-test('truncation at every byte is found', () => {
+test('truncation at any byte is detected', () => {
   const bytes = Buffer.from('a record, and another record, and another record, and yet another one.')
   for (const codec of COMPRESSED) {
     const packed = compress(codec, bytes)
     for (let cut = 0; cut < packed.length; cut++) {
       const result = decompress(codec, packed.subarray(0, cut), MAX)
-      // A snappy stream that ends between chunks can't be told from a whole one; the record count will.
+      // A snappy stream that ends between chunks looks complete. The record count check catches that later.
       if (codec === 'snappy' && cut === 16) continue
       assert.equal(result.kind, 'corrupt', `${codec} cut to ${cut} of ${packed.length}`)
     }
@@ -181,14 +181,14 @@ test('declared sizes are checked before they are allocated', () => {
   for (const [codec, bytes] of cases) {
     assert.equal(decompress(codec, Uint8Array.from(bytes), 2 ** 33).kind, 'corrupt')
   }
-  // An lz4 frame with a content size of 2^40 and no blocks: refused by the cap, or for the difference.
+  // An lz4 frame that declares 2^40 bytes and has no blocks. It fails either the size limit or the size check.
   const frame = [4, 0x22, 0x4d, 0x18, 0x68, 0x40, 0, 0, 0, 0, 0, 1, 0, 0]
   frame.push((xxhash32(Uint8Array.from(frame), 4, 14) >>> 8) & 0xff, 0, 0, 0, 0)
   assert.equal(decompress('lz4', Uint8Array.from(frame), MAX).kind, 'too-large')
   assert.equal(decompress('lz4', Uint8Array.from(frame), 2 ** 41).kind, 'corrupt')
 })
 
-test('a bomb stops at the bound', () => {
+test('a decompression bomb stops at the limit', () => {
   const zeros = new Uint8Array(1 << 25)
   for (const codec of COMPRESSED) {
     const bomb = compress(codec, zeros)
@@ -291,7 +291,7 @@ test('on an unknown version of Node, concatenated streams give the same results 
         ...damaged.flat().map((input) => decompress(codec, input, MAX, 'lenient')),
         ...[0, 5, 9_005, whole.length - 1].map((max) => decompress(codec, bytes, max, 'lenient')),
       ]
-      // Nothing of those failures is left behind.
+      // The earlier failures leave no state behind.
       const last = decompress(codec, bytes, whole.length, 'lenient')
       assert.deepEqual(last, { kind: 'ok', bytes: whole })
       return results.map((result) => (result.kind === 'ok' ? result.bytes : result.kind))
@@ -304,7 +304,7 @@ test('on an unknown version of Node, concatenated streams give the same results 
   assert.deepEqual(outcomes(), expected)
 })
 
-test('a zlib handle of another shape is left alone', () => {
+test('a zlib handle with an unexpected shape is not used', () => {
   assertHandleIsUnused(() => Object.assign(createZstdDecompress(), { _writeState: undefined }))
 })
 

@@ -1,6 +1,6 @@
-// The compression codecs of record batches: Kafka's ids and names, one door to compress and one to decompress. All
-// are synchronous and pure. Decompression is bounded: a declared size is checked before anything is allocated and the
-// output never exceeds what the caller allows. gzip and zstd are Node's; snappy and lz4 are ours.
+// The compression codecs of record batches, with Kafka's ids and names. `compress` and `decompress` are synchronous and pure.
+// Decompression is bounded: a declared size is checked before anything is allocated, and the output never exceeds the caller's limit.
+// gzip and zstd come from Node; snappy and lz4 are implemented here.
 
 import {
   constants,
@@ -21,7 +21,7 @@ import { type DecodedStream, StreamDecoder, type StreamFormat } from './stream-d
 
 export type Codec = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 
-/** By id, as in the lowest three bits of a batch's attributes. */
+/** The codecs, indexed by the id in the lowest three bits of a batch's attributes. */
 export const CODECS: readonly Codec[] = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 
 export const codecId = (codec: Codec): number => CODECS.indexOf(codec)
@@ -30,19 +30,19 @@ export const codecId = (codec: Codec): number => CODECS.indexOf(codec)
 export const codecOf = (id: number): Codec | undefined => CODECS[id]
 
 /**
- * What one batch may decompress to unless the caller says otherwise. Kafka has no such bound, since it streams; a
- * batch of the usual largest size stays below it at any ratio that real data reaches.
+ * The default limit on a batch's decompressed size. Kafka has no such limit, because it streams. A batch of the default maximum size
+ * stays below it at any realistic compression ratio.
  */
 export const UNCOMPRESSED_BYTES_MAX = 64 * 1024 * 1024
 
-/** Of a batch that a log has taken: it was bounded then, by what `max.message.bytes` was at the time. */
+/** The decompression limit for batches already in a log. They were checked on append, against the `max.message.bytes` of that time. */
 export const TAKEN_UNCOMPRESSED_BYTES_MAX = 0x7fff_ffff
 
 const GZIP_TRAILER_BYTES = 8
 const OUTPUT_CHUNK_BYTES_MIN = 16 * 1024
 const OUTPUT_CHUNK_BYTES_MAX = 1024 * 1024
 
-/** The smallest output chunk, because there may be thousands of tiny streams. */
+/** The zlib options for one of many streams. They use the smallest output chunk, because there may be thousands of tiny streams. */
 const oneOfMany = (input: Uint8Array, maxBytes: number) => ({
   ...zlibOptions(input, maxBytes),
   chunkSize: OUTPUT_CHUNK_BYTES_MIN,
@@ -64,10 +64,10 @@ export type Decompressed =
   | { readonly kind: 'ok'; readonly bytes: Uint8Array }
   /** Malformed input; the message says how. */
   | { readonly kind: 'corrupt'; readonly message: string }
-  /** It would exceed `maxBytes`. */
+  /** The output would exceed `maxBytes`. */
   | { readonly kind: 'too-large'; readonly message: string }
 
-/** `none` gives the input itself. */
+/** Decompresses at most `maxBytes`. The codec `none` returns the input itself. */
 export function decompress(
   codec: Codec,
   bytes: Uint8Array,
@@ -81,13 +81,13 @@ export function decompress(
   }
 }
 
-/** Also accepts what only Kafka's reader does. */
+/** Decompresses strictly, then retries leniently, to accept everything that Kafka's reader does. */
 export function decompressAsKafka(codec: Codec, bytes: Uint8Array, maxBytes: number): Decompressed {
   const strict = decompress(codec, bytes, maxBytes)
   return strict.kind === 'corrupt' ? decompress(codec, bytes, maxBytes, 'lenient') : strict
 }
 
-/** `level` as in Kafka's `compression.gzip.level` and `compression.zstd.level`; each codec's default without it. */
+/** `level` is as in Kafka's `compression.gzip.level` and `compression.zstd.level`. If it is omitted, the codec's default applies. */
 export function compress(codec: Codec, bytes: Uint8Array, level?: number): Uint8Array {
   switch (codec) {
     case 'none':
@@ -125,14 +125,14 @@ function decompressed(codec: Codec, bytes: Uint8Array, maxBytes: number, strictn
   }
 }
 
-/** All members; Node stops without a word at bytes that start no further one. */
+/** Decompresses all gzip members and rejects trailing bytes, which Node can silently ignore. */
 function wholeGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
   const { buffer, consumed } = inflated(gunzipSync(bytes, zlibOptions(bytes, maxBytes)))
   if (consumed !== bytes.length) throw corrupt('gzip: there are extra bytes after the end of the stream')
   return buffer
 }
 
-/** As Java reads it: bytes after the last member are ignored. Node does that by itself only where they begin with a zero. */
+/** Decompresses gzip like Java, ignoring any bytes after the last member. Node ignores them only if they begin with a zero. */
 function leadingGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
   if (!isGzipMemberAt(bytes, 0)) throw corrupt('gzip: the data contains no gzip stream')
   const decoder = new StreamDecoder(DEFLATE_STREAMS, maxBytes)
@@ -153,7 +153,10 @@ function leadingGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
 
 const isGzipMemberAt = (bytes: Uint8Array, at: number): boolean => bytes[at] === 0x1f && bytes[at + 1] === 0x8b
 
-/** RFC 1952: ten bytes, then by their flags an extra field, a name, a comment and a checksum. */
+/**
+ * Returns the end of a gzip header (RFC 1952): ten bytes, then, depending on the flags, an extra field, a name, a comment and a
+ * checksum.
+ */
 function gzipHeaderEnd(bytes: Uint8Array, from: number): number {
   const flags = bytes[from + 3] ?? 0
   let at = from + 10
@@ -164,7 +167,7 @@ function gzipHeaderEnd(bytes: Uint8Array, from: number): number {
   return at + (flags & 0x02)
 }
 
-/** All frames; Node decodes one at a time. Nearly every batch has only one. */
+/** Decompresses all zstd frames, because Node decodes only one per call. Nearly every batch has only one. */
 function wholeZstd(bytes: Uint8Array, maxBytes: number): Uint8Array {
   const { buffer, consumed } = inflated(zstdDecompressSync(bytes, zlibOptions(bytes, maxBytes)))
   if (consumed === 0) throw corrupt('zstd: the data contains no frame')
@@ -183,7 +186,7 @@ function wholeZstd(bytes: Uint8Array, maxBytes: number): Uint8Array {
   }
 }
 
-/** What zlib's `info` option makes of its result (its declared type leaves that out). */
+/** Unpacks the result of a zlib call with the `info` option, which Node's type declarations do not describe. */
 function inflated(result: unknown): DecodedStream {
   assert(typeof result === 'object' && result !== null, 'zlib gave no result')
   assert('buffer' in result && result.buffer instanceof Uint8Array, 'zlib gave no buffer')

@@ -1,4 +1,5 @@
-// Batches of another system, with boundary values in every field: what is refused, and how the others are read and compacted.
+// Tests batches copied from another system, with boundary values in every field: which are rejected, and how the rest are read and
+// compacted.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -64,7 +65,7 @@ test('a maximum timestamp is clamped to what storage can hold, and no other fiel
   fc.assert(property, SEEDED)
 })
 
-test('what no log can hold is refused with its exact values', () => {
+test('a batch that no log can hold is rejected, and the error shows its exact values', () => {
   const transactional = header.TRANSACTIONAL_BIT
   const cases: readonly (readonly [Partial<ForeignBatch>, RegExp])[] = [
     [{ baseOffset: 2n ** 63n - 1n }, /offset 9223372036854775807 lies outside/],
@@ -96,7 +97,7 @@ test('a wide timestamp is found in any record of a compressed batch', () => {
   assert.equal(hasWideTimestamps(Buffer.concat([ordinary, foreignBatch({ records, codec: 'lz4' })])), true)
 })
 
-test('the records of a batch with gaps get ascending offsets whatever their deltas, and keep them through compaction', () => {
+test('records in a batch with gaps get ascending offsets despite bad deltas, and keep them through compaction', () => {
   const deltas = fc.array(fc.integer({ min: -2, max: 9 }), { minLength: 1, maxLength: 5 })
   const property = fc.property(deltas, fc.integer({ min: 4, max: 7 }), fc.nat(7), (given, lastOffsetDelta, removed) => {
     const records = given.map((offsetDelta) => ({ ...RECORD, offsetDelta }))

@@ -1,5 +1,5 @@
-// What a log needs of the batches of another log, which a link or a restore appends without the validation of Produce. Their records may
-// be anything that the source stored; only the header fields that storage and the transaction state rely on are checked (decision 0061).
+// Checks the batches that a link or a restore copies from another log, bypassing Produce validation. Their records may be anything
+// that the source stored; only the header fields that storage and the transaction state rely on are checked (decision 0061).
 
 import { crc32c } from '../base/crc32c.ts'
 import * as header from './batch-header.ts'
@@ -9,10 +9,10 @@ import { BadBatchError, payloadCursor } from './read.ts'
 import { putCrc } from './rewrite.ts'
 import { isWide } from './timestamps.ts'
 
-/** The highest log end offset of a copy. It leaves as many offsets again for producers, all of them safe integers. */
+/** The highest log end offset of a copied log. It leaves an equally large range of safe integers for later produced records. */
 export const COPIED_OFFSET_MAX = 2 ** 52
 
-/** Undefined: the batches are intact, contiguous from this offset on, and each of them can be copied. */
+/** Returns an error message unless the batches are intact, contiguous from offset `from`, and can all be copied. */
 export function copiedBatchesProblem(bytes: Uint8Array, from: number): string | undefined {
   let next = from
   let at = 0
@@ -34,7 +34,7 @@ export function copiedBatchesProblem(bytes: Uint8Array, from: number): string | 
   return at === 0 ? 'there is no batch' : undefined
 }
 
-/** Why no log can hold the whole v2 batch at `at`; undefined: it can. */
+/** Returns an error message if no log can hold the complete v2 batch at `at`. */
 export function uncopyableProblem(bytes: Uint8Array, at: number): string | undefined {
   const fault = headerFault(bytes, at) ?? transactionFault(bytes, at)
   if (fault === undefined) return undefined
@@ -70,8 +70,8 @@ function transactionFault(bytes: Uint8Array, at: number): string | undefined {
 }
 
 /**
- * The whole batches as a cluster below `Level.WIDE_BATCH_HEADERS` stores them: with each maximum timestamp as `maxTimestampAt` reads it.
- * Returns the given bytes if that changes nothing, else a copy with new CRCs, so the caller must have checked the old ones.
+ * Clamps each batch's maximum timestamp like `maxTimestampAt`, for clusters below `Level.WIDE_BATCH_HEADERS`. Returns the input if
+ * nothing changes, or else a copy with new CRCs, so the caller must have verified the old ones.
  */
 export function withClampedMaxTimestamp(batches: Uint8Array): Uint8Array {
   let result = batches
@@ -85,7 +85,7 @@ export function withClampedMaxTimestamp(batches: Uint8Array): Uint8Array {
   return result
 }
 
-/** Whether a record of the whole batches needs `Level.WIDE_TIMESTAMPS`. It decompresses them. */
+/** Whether any record in the batches needs `Level.WIDE_TIMESTAMPS`. This decompresses the batches. */
 export function hasWideTimestamps(batches: Uint8Array): boolean {
   for (const at of header.batchesIn(batches)) {
     const baseMs = header.baseTimestampAt(batches, at)
@@ -93,7 +93,7 @@ export function hasWideTimestamps(batches: Uint8Array): boolean {
       const cursor = payloadCursor(batches, at, TAKEN_UNCOMPRESSED_BYTES_MAX)
       while (cursor.next()) if (isWide(baseMs, cursor.timestampDelta)) return true
     } catch (error) {
-      // No feature level makes such a batch readable.
+      // Skip a malformed batch, because it is unreadable at every feature level.
       if (!(error instanceof BadBatchError)) throw error
     }
   }

@@ -1,4 +1,4 @@
-// Copies within an output buffer, as LZ77 decoders need: a match may overlap what it writes, and then repeats it.
+// Copy helpers for LZ77 codecs. A match may overlap its own output, in which case it repeats the bytes just written.
 
 /** Above this a block copy is faster than a loop over bytes. */
 const BLOCK_COPY_BYTES_MIN = 48

@@ -1,6 +1,6 @@
-// A batch without records that stands for offsets whose records are gone, by compaction or below the log start. Kafka's own
-// cleaner leaves such batches behind where it must keep a producer's last sequence (`DefaultRecordBatch.writeEmptyHeader`),
-// so every client steps over them. Here they also keep a log's offsets without gaps: each offset lies in one batch.
+// A filler is an empty batch that covers offsets whose records were compacted away or lie below the log start offset. Kafka's cleaner
+// also leaves empty batches, to keep a producer's last sequence (`DefaultRecordBatch.writeEmptyHeader`), so every client skips them.
+// In Chronik they also keep a log free of gaps: each offset lies in exactly one batch.
 
 import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
@@ -31,10 +31,10 @@ import {
   stampBatch,
 } from './batch-header.ts'
 
-/** The most offsets that one batch can stand for. */
+/** The maximum number of offsets that one filler batch can cover. */
 export const FILLER_OFFSETS_MAX = 0x7fff_ffff
 
-/** `last` is inclusive. It has no producer and no timestamp. */
+/** Builds a filler batch for the offsets `base` to `last`, inclusive. It has no producer and no timestamp. */
 export function fillerBatch(base: Offset, last: Offset, epoch: LeaderEpoch): Uint8Array {
   assert(last >= base && last - base < FILLER_OFFSETS_MAX, () => `a filler from ${base} to ${last}`)
   const bytes = new Uint8Array(BATCH_HEADER_BYTES)
@@ -51,7 +51,7 @@ export function fillerBatch(base: Offset, last: Offset, epoch: LeaderEpoch): Uin
   return bytes
 }
 
-/** Whether the batch at `at` only stands for offsets: no records, nobody's sequence. */
+/** Whether the batch at `at` is a filler, with no records and no producer. */
 export function isFillerAt(bytes: Uint8Array, at: number): boolean {
   return recordCountAt(bytes, at) === 0 && producerIdAt(bytes, at) === NO_PRODUCER_ID
 }

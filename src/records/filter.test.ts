@@ -1,4 +1,4 @@
-// What is left of a batch when records are taken out: the rest, bit for bit, under the same offsets.
+// Checks that filtering a batch leaves the remaining records unchanged, at the same offsets.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -24,7 +24,7 @@ function batchOf(
   return batch
 }
 
-/** A Buffer or not: the bytes. */
+/** Converts bytes to an array, so that Buffer and Uint8Array compare equal. */
 const plain = (bytes: Uint8Array | null): number[] | null => (bytes === null ? null : [...bytes])
 
 const plainRecord = (one: LogRecord) => ({ ...one, key: plain(one.key), value: plain(one.value) })
@@ -32,7 +32,7 @@ const plainRecord = (one: LogRecord) => ({ ...one, key: plain(one.key), value: p
 const crcIsRight = (batch: Uint8Array): boolean =>
   crc32c(batch.subarray(header.ATTRIBUTES_AT)) === header.crcAt(batch, 0)
 
-test('the records that stay are the same records, whichever they are', () => {
+test('any subset of records that is kept is unchanged', () => {
   fc.assert(
     fc.property(
       fc.array(fc.tuple(record, fc.boolean()), { minLength: 1, maxLength: 12 }),
@@ -116,7 +116,7 @@ test('an emptied batch keeps offsets, epoch, producer and sequence', () => {
   assert.equal(filterBatch(empty, 0, () => true).batch, undefined)
 })
 
-test('a filler stands for its offsets and nothing else', () => {
+test('a filler covers its offsets and contains nothing else', () => {
   const filler = fillerBatch(asOffset(10), asOffset(5000), asLeaderEpoch(4))
   assert.equal(filler.length, header.BATCH_HEADER_BYTES)
   assert.ok(crcIsRight(filler) && isFillerAt(filler, 0))
@@ -129,7 +129,7 @@ test('a filler stands for its offsets and nothing else', () => {
   assert.ok(!isFillerAt(batchOf([{ key: null, value: null, timestampMs: 1 }]), 0))
 })
 
-test('a batch that is told when its tombstones go keeps its records, and says so only once', () => {
+test("setting a delete horizon keeps a batch's records, and happens only once", () => {
   const horizon = fc.integer({ min: 0, max: 2 ** 45 })
   const records = fc.array(record, { minLength: 1, maxLength: 12 })
   const codecs = fc.constantFrom('none' as const, 'lz4' as const)
@@ -149,12 +149,12 @@ test('a batch that is told when its tombstones go keeps its records, and says so
   )
 })
 
-/** As level 2 of formats writes it, for ever. */
+/** A batch with a delete horizon, as feature level 2 writes it. These bytes must never change. */
 const TOLD =
   '00000000000001f40000004f000000030265ec7545004000000001000001941f297c00000000000000000affffffffffffff' +
   'ffffffffffffff000000021800f7efcbf2836500026101002000ebefcbf28365020262087465787400'
 
-test('what was written of a delete horizon is read and written the same', () => {
+test('the stored format of a delete horizon does not change', () => {
   const records = [
     { key: Buffer.from('a'), value: null, timestampMs: 4 },
     { key: Buffer.from('b'), value: Buffer.from('text'), timestampMs: 10 },

@@ -1,7 +1,7 @@
-// Takes records out of a finished batch, as a log's compaction does. What stays keeps its bytes: a record's offset and
-// timestamp are relative to the batch's, which stay too, as do last offset, producer and sequence (Kafka's
-// `MemoryRecords.filterTo`, but for the base timestamp, which Kafka moves to the first record that stays). Only where a batch is told
-// when its tombstones go (KIP-534) does that take the place of the base timestamp, and the records are written anew.
+// Removes records from a batch, for log compaction. Retained records keep their bytes, because the batch's base offset and base
+// timestamp stay the same, as do its last offset, producer and sequence. (Kafka's `MemoryRecords.filterTo` instead moves the base
+// timestamp to the first retained record.) Records are re-encoded only when the batch gets a delete horizon (KIP-534), which replaces
+// the base timestamp.
 
 import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from './batch-header.ts'
@@ -14,30 +14,33 @@ import { endOfVarint, putVarint, varintBytes, wideVarlong } from './varint.ts'
 
 export interface FilterRecord {
   readonly offset: Offset
-  /** Milliseconds since 1970; in a LogAppendTime batch, the broker's. */
+  /** Milliseconds since 1970. In a LogAppendTime batch, it is the broker's append time. */
   readonly timestampMs: number
   readonly key: Uint8Array | null
-  /** Without a value: a tombstone. */
+  /** False for a tombstone. */
   readonly hasValue: boolean
 }
 
 export interface Filtered {
-  /** Undefined when no record stays; a view of the given bytes when all do. */
+  /** The filtered batch. Undefined if no record is kept, and a view of the input if nothing changes. */
   readonly batch: Uint8Array | undefined
   readonly records: number
   readonly kept: number
-  /** Of those that stay. */
+  /** The number of tombstones among the kept records. */
   readonly tombstones: number
 }
 
-/** When the tombstones of the batch may go, by the clock of who met them first; undefined: it does not say so yet. */
+/**
+ * Returns the time after which the batch's tombstones may be removed, on the clock of the first replica that compacted it. Undefined
+ * if unset.
+ */
 export function deleteHorizonAt(bytes: Uint8Array, at: number): number | undefined {
   const isSaid = (header.attributesAt(bytes, at) & header.DELETE_HORIZON_BIT) !== 0
   return isSaid ? header.baseTimestampAt(bytes, at) : undefined
 }
 
 /**
- * Of the batch at `at`. `deleteHorizonMs`: what it is to say from now on, where a tombstone stays and it says nothing yet. Throws
+ * Filters the batch at `at`. If a tombstone is kept and the batch has no delete horizon yet, it gets `deleteHorizonMs`. Throws
  * BadBatchError.
  */
 export function filterBatch(
@@ -63,7 +66,7 @@ export function filterBatch(
     const hasValue = cursor.valueBytes >= 0
     if (!keep({ offset, timestampMs, key, hasValue })) continue
     const record = cursor.bytes.subarray(from, cursor.at)
-    // Once the batch has lost records, only its deltas tell their offsets.
+    // Store the corrected delta, because once records are removed, the deltas alone determine the offsets.
     kept.push(delta === cursor.offsetDelta ? record : withOffsetDelta(record, delta))
     if (!hasValue) tombstones += 1
     maxTimestampMs = Math.max(maxTimestampMs, timestampMs)
@@ -86,14 +89,14 @@ export function filterBatch(
   return { batch, records, kept: kept.length, tombstones }
 }
 
-/** The transaction marker at `at`, saying when it may go. */
+/** Returns a copy of the transaction marker at `at` with a delete horizon. */
 export function markerWithHorizon(bytes: Uint8Array, at: number, horizonMs: number): Uint8Array {
   const head = headOf(bytes, at)
   const record = bytes.subarray(at + head.length, at + header.batchBytesAt(bytes, at))
   return sealBatch(head, Buffer.concat(rebased(head, [record], horizonMs)))
 }
 
-/** A copy, which `slice` would not make of a Buffer. */
+/** Copies the batch header. `slice` would not copy if `bytes` is a Buffer. */
 function headOf(bytes: Uint8Array, at: number): Uint8Array {
   return new Uint8Array(bytes.subarray(at, at + header.BATCH_HEADER_BYTES))
 }
@@ -112,7 +115,7 @@ function rebased(head: Uint8Array, records: readonly Uint8Array[], horizonMs: nu
   return moved
 }
 
-/** A record: its length, attributes, timestamp delta, offset delta, and the rest. */
+/** The position of a record's timestamp delta. The layout is length, attributes, timestamp delta, offset delta, and the rest. */
 const timestampDeltaAt = (record: Uint8Array): number => endOfVarint(record, 0) + 1
 
 function withTimestampDelta(record: Uint8Array, delta: bigint): Uint8Array {
@@ -137,7 +140,7 @@ function withVarint(record: Uint8Array, at: number, value: bigint): Uint8Array {
   return bytes
 }
 
-/** The batch at `at` without its records: its offsets, epoch, producer and sequence stay. */
+/** Returns the batch at `at` without its records. Its offsets, epoch, producer and sequence are kept. */
 export function emptiedBatch(bytes: Uint8Array, at: number): Uint8Array {
   const head = headOf(bytes, at)
   header.putInt16(head, header.ATTRIBUTES_AT, header.attributesAt(head, 0) & ~header.CODEC_MASK)

@@ -1,5 +1,5 @@
-// Batches that Kafka's own Java classes built (`MemoryRecordsBuilder` of kafka-clients 4.3.0, one per codec, as hex):
-// ours come out the same byte for byte where no codec is involved, and theirs are valid and read the same.
+// Tests against batches built by Kafka's Java classes (`MemoryRecordsBuilder` of kafka-clients 4.3.0, one per codec, in hex).
+// Uncompressed batches must match ours byte for byte, and all of them must validate and decode to the same records.
 
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
@@ -14,7 +14,7 @@ const JAVA: Record<Codec, string> = createRequire(import.meta.url)('./fixtures/j
 const java = (codec: Codec): Uint8Array => new Uint8Array(Buffer.from(JAVA[codec], 'hex'))
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)
 
-/** What the Java program appended. */
+/** The records that the Java program appended. */
 const RECORDS: readonly NewRecord[] = Array.from({ length: 40 }, (_, i) => ({
   timestampMs: 1_700_000_000_000 + (i % 7) * 50 - (i % 3) * 70_000,
   key: i % 5 === 0 ? null : text(`key-${i}`),
@@ -58,7 +58,7 @@ for (const codec of CODECS) {
     assert.deepEqual([...recordsOf(batch, 0)].map(plain), RECORDS.map(plain))
   })
 
-  test(`Java's ${codec} batch recompressed to none is ours`, () => {
+  test(`Java's ${codec} batch equals ours once it is decompressed`, () => {
     const transactional = codec === 'lz4'
     assert.deepEqual(recompressed(java(codec), 0, 'none'), buildBatch(RECORDS, { producer: PRODUCER, transactional }))
   })

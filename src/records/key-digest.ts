@@ -1,21 +1,21 @@
-// Keys in sixteen bytes, so that millions of them fit into memory (Kafka's cleaner does the same). Up to fifteen bytes a key stands for
-// itself; of longer ones it is the beginning of their SHA-256. No two keys that anybody can find have the same.
+// Digests record keys to 16 bytes, so that millions fit in memory during compaction, as Kafka's cleaner does. A key of up to 15 bytes
+// is stored as is, and a longer one as a prefix of its SHA-256. Finding a collision is infeasible.
 
 import { hash } from 'node:crypto'
 
 export const DIGEST_WORDS = 4
 const EXACT_BYTES_MAX = 15
-/** In the byte that says the length of those that stand for themselves. */
+/** Marks a hashed key in the digest's last byte, which otherwise holds the key's length. */
 const HASHED = 0xff
 
-/** Writes it into the first `DIGEST_WORDS` of `words`. */
+/** Writes the key's digest into the first `DIGEST_WORDS` of `words`. */
 export function digestKey(key: Uint8Array, words: Int32Array): void {
   const isExact = key.length <= EXACT_BYTES_MAX
   const source = isExact ? key : hash('sha256', key, 'buffer')
   const last = isExact ? key.length : HASHED
   for (let word = 0; word < DIGEST_WORDS; word++) {
     const at = word * 4
-    // Beyond the end there is nothing, which becomes 0.
+    // A read beyond the key's end yields undefined, which the bit operations turn into 0.
     const high = word === DIGEST_WORDS - 1 ? last : source[at + 3]!
     words[word] = source[at]! | (source[at + 1]! << 8) | (source[at + 2]! << 16) | (high << 24)
   }

@@ -1,7 +1,6 @@
-// LZ4 as Kafka uses it: one frame of the LZ4 frame format, with independent blocks (Kafka's `Lz4BlockInputStream`
-// reads nothing else, so anything else is refused rather than stored where Java could not read it). After
-// lz4_Frame_format.md and lz4_Block_format.md. Our own decoder, because it must hold its output to the allowed size
-// and survive hostile input at no lasting cost.
+// LZ4 as Kafka uses it: one frame with independent blocks. Anything else is rejected, because Kafka's `Lz4BlockInputStream` could not
+// read it. The format follows lz4_Frame_format.md and lz4_Block_format.md. The decoder is implemented here because it must limit its
+// output size and survive hostile input at no lasting cost.
 
 import { corrupt, type Strictness, tooLarge } from './codec-fault.ts'
 import { copyLiteral, copyMatch, hashWord, sameWord } from './copy-match.ts'
@@ -16,14 +15,14 @@ const BLOCK_CHECKSUMS = 0x10
 const CONTENT_SIZE = 0x08
 const CONTENT_CHECKSUM = 0x04
 const RESERVED_AND_DICTIONARY = 0x03
-/** What Java writes: blocks of 64 KiB. */
+/** The id for 64 KiB blocks, which is what Java writes. */
 const BLOCK_SIZE_ID = 4
 const BLOCK_BYTES = 64 * 1024
 const HASH_BITS = 13
-/** The format wants the last five bytes as literals and the last match to start twelve before the end. */
+/** The format requires the last five bytes to be literals, and the last match to start at least twelve bytes before the end. */
 const LAST_LITERALS = 5
 const MATCH_SAFE_DISTANCE = 12
-/** A length byte of 255 stands for at most that many bytes. */
+/** An upper bound on the compression ratio, because each length byte adds at most 255 bytes of output. */
 const EXPANSION_MAX = 256
 const FIRST_OUTPUT_BYTES_MIN = 64 * 1024
 
@@ -35,7 +34,7 @@ interface Frame {
   readonly contentBytes: number | undefined
 }
 
-/** Throws CodecFault. Kafka's reader looks at neither the content size, the content checksum nor what follows the frame. */
+/** Throws CodecFault. In lenient mode, ignores the content size, the content checksum and trailing bytes, like Kafka's reader. */
 export function lz4Decompress(bytes: Uint8Array, maxBytes: number, strictness: Strictness = 'strict'): Uint8Array {
   const declared = readFrameHeader(bytes)
   const frame = strictness === 'strict' ? declared : { ...declared, contentBytes: undefined }
@@ -135,7 +134,7 @@ function readFrameHeader(bytes: Uint8Array): Frame {
   }
 }
 
-/** What is allocated at first: the declared size if it can be true, else a guess; grown as blocks turn up. */
+/** The initial output capacity: the declared size if it is plausible, or else an estimate. The buffer grows as needed. */
 function firstCapacity(frame: Frame, inputBytes: number, maxBytes: number): number {
   const possible = Math.min(maxBytes, inputBytes * EXPANSION_MAX)
   const wanted = frame.contentBytes ?? Math.max(FIRST_OUTPUT_BYTES_MIN, inputBytes * 4)
@@ -237,7 +236,7 @@ function encodeBlock(source: Uint8Array, from: number, to: number, out: Uint8Arr
   return emitSequence(source, literalFrom, to, out, at, 0)
 }
 
-/** The token and the literals; `extra` is the match length above four, 0 for the last sequence, which has no match. */
+/** Writes a sequence's token and literals. `extra` is the match length minus four, or 0 for the last sequence, which has no match. */
 function emitSequence(
   source: Uint8Array,
   from: number,
@@ -259,7 +258,7 @@ function emitLength(out: Uint8Array, at: number, rest: number): number {
   return at
 }
 
-/** Unsigned. Throws CodecFault beyond the end. */
+/** Reads an unsigned 32-bit integer. Throws CodecFault past the end of the input. */
 function littleEndian32(bytes: Uint8Array, at: number): number {
   if (at + 4 > bytes.length) throw corrupt('lz4: the frame is cut off')
   return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0

@@ -1,4 +1,4 @@
-// Transaction markers (KIP-98): control batches of one record that commit or abort what a producer has open in a partition.
+// Transaction markers (KIP-98): single-record control batches that commit or abort a producer's open transaction in a partition.
 //
 //   key: int16 version (0) · int16 type (0 abort, 1 commit)        value: int16 version (0) · int32 coordinator epoch
 
@@ -9,7 +9,7 @@ import { RecordCursor } from './record-cursor.ts'
 export interface EndTransactionMarker {
   readonly producerId: number
   readonly producerEpoch: number
-  /** False: the transaction is aborted. */
+  /** True for a commit marker, false for an abort marker. */
   readonly committed: boolean
   readonly coordinatorEpoch: number
 }
@@ -32,7 +32,7 @@ export function buildMarker(marker: EndTransactionMarker, timestampMs: number): 
   })
 }
 
-/** Undefined unless the whole batch at `at` is a marker. Later versions of key and value may only add fields. Never throws. */
+/** Parses the complete batch at `at` as a marker, or returns undefined. Later key and value versions may only add fields. Never throws. */
 export function markerAt(bytes: Uint8Array, at: number): EndTransactionMarker | undefined {
   if (!header.isControlAt(bytes, at) || header.codecIdAt(bytes, at) !== 0) return undefined
   const end = at + header.batchBytesAt(bytes, at)
@@ -54,7 +54,7 @@ export function markerAt(bytes: Uint8Array, at: number): EndTransactionMarker | 
 export const isOfTransactionAt = (bytes: Uint8Array, at: number): boolean =>
   (header.attributesAt(bytes, at) & (header.TRANSACTIONAL_BIT | header.CONTROL_BIT)) !== 0
 
-/** Whether any of the whole batches belongs to a transaction. */
+/** Whether any of the concatenated batches belongs to a transaction. */
 export function hasTransactionalBatch(batches: Uint8Array): boolean {
   for (let at = 0; at < batches.length; at += header.batchBytesAt(batches, at)) {
     if (isOfTransactionAt(batches, at)) return true
@@ -62,7 +62,7 @@ export function hasTransactionalBatch(batches: Uint8Array): boolean {
   return false
 }
 
-/** Whether the whole batches are all control batches. */
+/** Whether all of the concatenated batches are control batches. */
 export function areControlBatches(batches: Uint8Array): boolean {
   for (let at = 0; at < batches.length; at += header.batchBytesAt(batches, at)) {
     if (!header.isControlAt(batches, at)) return false

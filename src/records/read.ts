@@ -1,5 +1,5 @@
-// Reads the records out of batches: for the client's consumer, for state machines that replay their log, and for dumps.
-// A linked log holds whatever its source stored, so this reads every batch that Kafka's reader does (repair.ts lists the liberties).
+// Reads the records of batches, for the client's consumer, for state machines that replay their log, and for dumps. A linked log
+// holds whatever its source stored, so this accepts every batch that Kafka's reader does (repair.ts lists the tolerated violations).
 
 import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from './batch-header.ts'
@@ -7,10 +7,13 @@ import { codecOf, decompressAsKafka, TAKEN_UNCOMPRESSED_BYTES_MAX, UNCOMPRESSED_
 import { RecordCursor, type RecordHeader } from './record-cursor.ts'
 import { appendTimeAt, exactTimestamp, recordTimestamp } from './timestamps.ts'
 
-/** Keys, values and headers share the memory of the batch, or of its decompressed form. */
+/** A decoded record. Its key, value and headers are views of the batch or of its decompressed payload. */
 export interface LogRecord {
   readonly offset: Offset
-  /** Milliseconds since 1970; -1 where there is none. In a LogAppendTime batch, the broker's. Clamped to the safe integers. */
+  /**
+   * Milliseconds since 1970, clamped to the safe integers, or -1 if there is none. In a LogAppendTime batch, it is the broker's
+   * append time.
+   */
   readonly timestampMs: number
   /** Present only where `timestampMs` was clamped. */
   readonly exactTimestamp?: bigint
@@ -19,7 +22,7 @@ export interface LogRecord {
   readonly headers: readonly RecordHeader[]
 }
 
-/** The batch is not what a validated batch can be: damaged, or not understood. */
+/** A stored batch is corrupt or has an unsupported format. */
 export class BadBatchError extends Error {
   override readonly name = 'BadBatchError'
 }
@@ -31,9 +34,9 @@ export class TooManyPartsError extends Error {
 const NO_HEADERS: readonly RecordHeader[] = []
 
 /**
- * The records of the batch at `at`. Checks the bounds of everything it reads, but not the CRC. Throws BadBatchError, before
- * the first record for a bad header or compressed payload, else where it meets the bad record. Throws TooManyPartsError before it
- * would decode more than `partsMax` records and headers.
+ * Yields the records of the batch at `at`, checking all bounds but not the CRC. Throws BadBatchError up front for a bad header or
+ * compressed payload, and otherwise on reaching a bad record. Throws TooManyPartsError rather than decode more than `partsMax`
+ * records and headers.
  */
 export function recordsOf(
   bytes: Uint8Array,
@@ -44,7 +47,10 @@ export function recordsOf(
   return readRecords(bytes, at, { maxBytes, partsMax, withHeaders: true })
 }
 
-/** For the broker's own scans of a log: a batch of a few compressed kilobytes can hold more headers than the heap has room for. */
+/**
+ * Like `recordsOf`, but skips headers, for the broker's own log scans. A few compressed kilobytes can hold more headers than fit on
+ * the heap.
+ */
 export function recordsWithoutHeaders(
   bytes: Uint8Array,
   at: number,
@@ -99,9 +105,9 @@ function* readRecords(
 }
 
 /**
- * Of the cursor's record, the `index`th of the batch at `at`; `previous` is the result for the record before it, or -1. Kafka stores an
- * uncompressed batch without checking its offset deltas. The results ascend within the batch, or compaction could take an older record for
- * the newest of its key, and consumers would skip records.
+ * Returns the corrected offset delta of the cursor's record, which is record `index` of the batch at `at`. `previous` is the result
+ * for the preceding record, or -1. Kafka stores uncompressed batches without checking their offset deltas. The results must ascend,
+ * or compaction could mistake an older record for the newest of its key, and consumers would skip records.
  */
 export function offsetDeltaOf(
   cursor: RecordCursor,

@@ -1,5 +1,5 @@
-// The cursor against a plain reading of the layout, over records of all sizes, damaged ones among them: it has a short way for
-// records whose numbers are short, and must not tell anything else by it.
+// Tests the cursor against a naive reference parser, on valid and corrupt records of all sizes. Its fast path for short varints must
+// give the same results.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -15,7 +15,7 @@ interface Sample {
   readonly headers: number
 }
 
-/** Around where a zigzag varint takes another byte. */
+/** Sizes around the points where a zigzag varint needs another byte. */
 const sizes = fc.constantFrom(0, 1, 2, 62, 63, 64, 65, 300, 8190, 8191, 8192, 9000)
 const samples = fc.array(
   fc.record<Sample>({
@@ -47,7 +47,7 @@ function written(records: readonly Sample[]): Uint8Array {
 
 class Wrong extends Error {}
 
-/** One record after the other as the layout says it, until the end or the first that is wrong. */
+/** The reference parser. It reads records until the end or the first malformed one. */
 function plainly(bytes: Uint8Array): string[] {
   let at = 0
   let end = 0
@@ -109,7 +109,7 @@ function byCursor(bytes: Uint8Array): string[] {
   return found
 }
 
-test('records are read as the layout says, whatever the length of their numbers', () => {
+test('records are read correctly for every varint length', () => {
   fc.assert(
     fc.property(samples, (records) => {
       const bytes = written(records)
@@ -122,7 +122,7 @@ test('records are read as the layout says, whatever the length of their numbers'
   )
 })
 
-test('of damaged and cut records, those before the first that is wrong are read, and no other', () => {
+test('in corrupt or truncated input, exactly the records before the first bad one are read', () => {
   const harm = fc.record({ at: fc.nat(40), byte: fc.nat(255) })
   fc.assert(
     fc.property(samples, fc.array(harm, { maxLength: 3 }), fc.nat(60), (records, harms, cut) => {

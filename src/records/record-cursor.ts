@@ -1,27 +1,27 @@
-// Walks the records of one batch's (uncompressed) payload without allocating, and checks each against its bounds: the one
-// place where the record layout is read. Layout: Kafka's `DefaultRecord` (KIP-98). Unless it is lenient, a null has
-// length -1, not just any negative one, and a varint must fit its type.
+// Iterates over the records of an uncompressed batch payload without allocating, and checks their bounds. This is the only parser of
+// the record layout, which is Kafka's `DefaultRecord` (KIP-98). In strict mode, a null must have length -1 rather than any negative
+// length, and a varint must fit its type.
 
 import type { Strictness } from './codec-fault.ts'
 
-/** What the numbers of a record take at most, where none takes more than two bytes; its attributes too. */
+/** The maximum size of a record's varints and attributes byte, if no varint is longer than two bytes. */
 const SHORT_BYTES_MAX = 12
 
 export class RecordCursor {
-  /** Of the current record. */
+  /** The offset delta of the current record. */
   offsetDelta = 0
   /** Rounded where it is not a safe integer: see `exactTimestampDelta`. */
   timestampDelta = 0
   keyAt = 0
-  /** -1: null. */
+  /** The key's length, or -1 for a null key. */
   keyBytes = -1
   valueAt = 0
-  /** -1: null. */
+  /** The value's length, or -1 for a null value. */
   valueBytes = -1
   headerCount = 0
   /** Where the headers start: per header a key length varint and bytes, a value length varint (-1: null) and bytes. */
   headersAt = 0
-  /** Why `next` returned false, when it was not the end of the payload. */
+  /** The parse error that made `next` return false. Undefined at the normal end of the payload. */
   fault: string | undefined
   /** Where the next record starts. */
   at: number
@@ -32,7 +32,7 @@ export class RecordCursor {
   /** The last timestamp delta that was not a safe integer. */
   #wideDelta = 0n
 
-  /** Over the records in `bytes[from, to)`. */
+  /** Creates a cursor over the records in `bytes[from, to)`. */
   constructor(bytes: Uint8Array, from: number, to: number, strictness: Strictness = 'strict') {
     this.#isLenient = strictness === 'lenient'
     this.bytes = bytes
@@ -52,8 +52,8 @@ export class RecordCursor {
   }
 
   /**
-   * A record without headers whose numbers take a byte or two each, as nearly all do: this is done for each record that a
-   * client sends. False for any other, or a wrong one; nothing has changed then.
+   * The fast path for the common case, a record without headers whose varints have one or two bytes. It runs for every produced
+   * record. For any other or malformed record, it returns false and changes nothing.
    */
   #nextOfShortNumbers(): boolean {
     const { bytes } = this
@@ -152,7 +152,7 @@ export class RecordCursor {
 
   #skipHeaders(): boolean {
     const count = this.headerCount
-    // Every header takes at least two bytes, so a count beyond the rest is known false before the loop.
+    // Every header takes at least two bytes, so a count above the remaining bytes can be rejected before the loop.
     if (count < 0 || count > this.#recordEnd - this.at)
       return this.#fail(`a count of ${count} headers is out of bounds`)
     for (let i = 0; i < count; i++) {
@@ -164,7 +164,7 @@ export class RecordCursor {
     return true
   }
 
-  /** Over `length` bytes; -1 stands for null. False when they do not lie in the record. */
+  /** Skips `length` bytes, where -1 means null. Returns false if they extend beyond the record. */
   #skip(length: number): boolean {
     if (length < 0) return length === -1 || this.#isLenient
     if (length > this.#recordEnd - this.at) return false
@@ -175,7 +175,7 @@ export class RecordCursor {
   #varint(): number {
     const bytes = this.bytes
     let at = this.at
-    // Beyond the buffer a read gives undefined, which counts as 0 and is caught by the check of `at` below.
+    // A read past the buffer yields undefined, which the bounds check on `at` below catches.
     let byte = bytes[at++]!
     if (byte < 0x80) {
       if (at > this.#recordEnd) return this.#faultValue('a record is cut off')
@@ -213,7 +213,7 @@ export class RecordCursor {
     return negative ? -magnitude - 1 : magnitude
   }
 
-  /** Of the bytes from `from` to `at`. */
+  /** Decodes the varlong from `from` to `this.at` exactly into `#wideDelta`, and returns it rounded. */
   #wideVarlong(from: number): number {
     let zigzag = 0n
     for (let at = this.at - 1; at >= from; at--) {
@@ -235,20 +235,20 @@ export class RecordCursor {
   }
 }
 
-/** The varint at `at`, if it takes one byte or two. */
+/** Decodes the varint at `at`, assuming that it has one or two bytes. */
 function shortVarint(bytes: Uint8Array, at: number): number {
   const first = bytes[at]!
   const zigzag = (first & 0x7f) | ((bytes[at + 1]! & -(first >>> 7)) << 7)
   return (zigzag >>> 1) ^ -(zigzag & 1)
 }
 
-/** How many bytes it takes. */
+/** The length of the varint at `at`, assuming that it has one or two bytes. */
 function shortBytes(bytes: Uint8Array, at: number): number {
   return 1 + (bytes[at]! >>> 7)
 }
 
 export interface RecordHeader {
-  /** UTF-8, as it travels. */
+  /** The header key as raw UTF-8 bytes. */
   readonly key: Uint8Array
   readonly value: Uint8Array | null
 }

@@ -59,7 +59,7 @@ function lz4WithWrongContent(): Uint8Array {
 const halves = (codec: Codec): Uint8Array =>
   join(compress(codec, PAYLOAD.subarray(0, 50)), compress(codec, PAYLOAD.subarray(50)))
 
-test('what Kafka accepts is stored as a well-formed batch with the same records', () => {
+test('a malformed batch that Kafka accepts is stored as a well-formed batch with the same records', () => {
   const skippable = [0x50, 0x2a, 0x4d, 0x18, 2, 0, 0, 0, 7, 7]
   const sent: Record<string, Uint8Array> = {
     padding: join(PLAIN, [0, 0, 0]),
@@ -123,7 +123,7 @@ test('a repair neither hides damage nor drops a record', () => {
   )
 })
 
-test('neither a repair nor a scan by the broker makes an object of each header', (t) => {
+test('neither a repair nor a broker scan allocates an object per header', (t) => {
   const headers = t.mock.method(RecordCursor.prototype, 'headers')
   const { records, valid } = validatedOrRepaired(join(PLAIN, [0]), RULES)
   assert.equal(valid.kind, 'valid')
@@ -131,7 +131,7 @@ test('neither a repair nor a scan by the broker makes an object of each header',
   assert.equal(headers.mock.callCount(), 0)
 })
 
-/** Three tombstones. */
+/** Builds a batch of three tombstones with the given timestamps. */
 function withTimestamps(times: readonly bigint[]): Uint8Array {
   const records = times.map((time, i) => {
     const body = join([0], wideVarlong(BigInt.asIntN(64, time - times[0]!)), [i * 2, 2, i, 1, 0])
@@ -174,8 +174,8 @@ test('timestamps at the limits of int64 are kept exactly, through compaction too
   assert.match(messageWith({ wideTimestampsAllowed: false }), /chronik cluster upgrade/)
 })
 
-test('batches with wide timestamps, as feature level 7 stores them, are read for ever', () => {
-  // In each codec a batch as it was appended, and then what compaction left of it. This file never changes.
+test('batches with wide timestamps, as stored at feature level 7, remain readable', () => {
+  // For each codec, the fixture has a batch as appended and the same batch after compaction. The file must never change.
   const stored = readFileSync(joinPath(import.meta.dirname, 'fixtures', 'wide-timestamps.bin'))
   const batches = Array.from(header.batchesIn(stored), (at) => stored.subarray(at))
   const times = [2n ** 63n - 1n, -(2n ** 63n), 2n ** 53n + 1n]

@@ -15,7 +15,10 @@ const GROWTH_BYTES_MAX = 5
 /** Length, attributes, timestamp, offset, key, value and headers take a byte each at least. */
 const RECORD_BYTES_MIN = 7
 
-/** `records` is what `valid` speaks of: the bytes that were sent, unless they had to be rewritten. */
+/**
+ * Validates a produced batch, repairing it if necessary. `records` is the batch that `valid` describes: the input, unless it was
+ * rewritten.
+ */
 export function validatedOrRepaired(
   sent: Uint8Array,
   rules: ValidationRules,
@@ -27,7 +30,7 @@ export function validatedOrRepaired(
   return { records, valid: validateProduced(records, rules) }
 }
 
-/** Undefined: the batch is damaged, or nothing about it can be repaired. */
+/** Returns undefined if the batch is corrupt or has nothing to repair. */
 function repairedBatch(sent: Uint8Array, rules: ValidationRules): Uint8Array | undefined {
   const length = header.wholeBatchBytesAt(sent, 0)
   if (length === undefined || length > rules.batchBytesMax) return undefined
@@ -45,7 +48,8 @@ function repairedBatch(sent: Uint8Array, rules: ValidationRules): Uint8Array | u
 
 function repairedHead(batch: Uint8Array, { timestampType }: ValidationRules): Uint8Array {
   const head = Uint8Array.from(batch.subarray(0, header.BATCH_HEADER_BYTES))
-  // Bits that a broker sets, as in a batch that was copied from another log. A LogAppendTime topic refuses the second, as in Kafka.
+  // Clear the bits that only a broker sets, as found in a batch copied from another log. As in Kafka, a LogAppendTime topic rejects
+  // the timestamp type bit.
   const cleared = header.DELETE_HORIZON_BIT | (timestampType === 'CreateTime' ? header.TIMESTAMP_TYPE_BIT : 0)
   header.putInt16(head, header.ATTRIBUTES_AT, header.attributesAt(head, 0) & ~cleared)
   // The append computes the true maximum.
@@ -60,7 +64,7 @@ function repairedHead(batch: Uint8Array, { timestampType }: ValidationRules): Ui
   return head
 }
 
-/** As it is to be stored, compressed as it came. */
+/** Returns the repaired records, compressed with the batch's original codec, or undefined if they cannot be repaired. */
 function repairedPayload(batch: Uint8Array, bytesMax: number): Uint8Array | undefined {
   const codec = codecOf(header.codecIdAt(batch, 0))
   if (codec === undefined) return undefined
@@ -75,8 +79,8 @@ function repairedPayload(batch: Uint8Array, bytesMax: number): Uint8Array | unde
 }
 
 /**
- * With the offset deltas 0, 1, 2, … and -1 as the length of every null. It allocates nothing per record or header: a few compressed
- * kilobytes can hold millions of them.
+ * Re-encodes the records with offset deltas 0, 1, 2, … and length -1 for every null. It allocates nothing per record or header,
+ * because a few compressed kilobytes can hold millions of them.
  */
 function renumbered(payload: Uint8Array, count: number): Uint8Array | undefined {
   if (count <= 0 || count > payload.length / RECORD_BYTES_MIN) return undefined

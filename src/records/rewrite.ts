@@ -1,7 +1,6 @@
-// What is changed in a finished batch beyond base offset and leader epoch, each with a new CRC. By a broker: the
-// timestamps (message.timestamp.type=LogAppendTime, or a maximum that the producer got wrong), and the codec where the topic
-// sets another one (compression.type); where neither applies, the batch passes as it came, bit for bit. By a producer, before
-// it sends: its id and sequence.
+// Rewrites the CRC-covered fields of a finished batch. A broker changes the timestamps (for LogAppendTime, or a wrong maximum from
+// the producer) and the codec (if `compression.type` differs); otherwise it stores the batch unchanged. A producer sets its id and
+// sequence before sending.
 
 import { crc32c } from '../base/crc32c.ts'
 import * as header from './batch-header.ts'
@@ -9,9 +8,8 @@ import { type ProducerStamp, sealBatch } from './build.ts'
 import { type Codec, codecId, compress } from './codecs.ts'
 
 /**
- * Sets type and maximum of the timestamps in place, as Kafka's `DefaultRecordBatch.setMaxTimestamp` does; nothing
- * changes, the CRC neither, when both are so already. In a LogAppendTime batch readers take the maximum as every
- * record's timestamp.
+ * Sets the timestamp type and maximum timestamp in place, like Kafka's `DefaultRecordBatch.setMaxTimestamp`. Does nothing if both
+ * already match. In a LogAppendTime batch, readers use the maximum as every record's timestamp.
  */
 export function setTimestamps(
   bytes: Uint8Array,
@@ -28,7 +26,7 @@ export function setTimestamps(
   putCrc(bytes, at)
 }
 
-/** The batch with another codec. `payload`: its records, uncompressed. `level`: the codec's default without it. */
+/** Returns the batch with another codec. `payload` holds its uncompressed records. `level` defaults to the codec's own default. */
 export function recompressed(
   batch: Uint8Array,
   payload: Uint8Array,

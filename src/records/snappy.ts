@@ -1,7 +1,7 @@
-// Snappy as Kafka uses it. Java writes the "xerial" framing (snappy-java's SnappyOutputStream): an 8-byte magic, two
-// int32 versions, then chunks of [int32 length, raw Snappy block]; librdkafka and others also write one raw block.
-// Both are read, the framing is written. Raw blocks after google/snappy's format_description.txt. Our own decoder,
-// because it must hold its output to the declared and allowed size and survive hostile input at no lasting cost.
+// Snappy as Kafka uses it. Java writes the "xerial" framing (snappy-java's SnappyOutputStream): an 8-byte magic, two int32 versions,
+// then chunks of [int32 length, raw Snappy block]. librdkafka and others also write a single raw block. This module reads both and
+// writes the framing. Raw blocks follow google/snappy's format_description.txt. The decoder is implemented here because it must limit
+// its output to the declared and allowed size, and survive hostile input at no lasting cost.
 
 import { corrupt, type Strictness, tooLarge } from './codec-fault.ts'
 import { copyLiteral, copyMatch, hashWord, sameWord } from './copy-match.ts'
@@ -9,13 +9,13 @@ import { int32At, putInt32 } from './batch-header.ts'
 
 const XERIAL_MAGIC = Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00)
 const XERIAL_HEADER_BYTES = 16
-/** What snappy-java puts into one chunk. */
+/** The uncompressed chunk size that snappy-java uses. */
 const CHUNK_BYTES = 32 * 1024
-/** A two-byte-offset copy makes 64 bytes of 3, which nothing exceeds: more is a lie, found before allocating. */
+/** An upper bound on the compression ratio (a 3-byte copy yields 64 bytes). A larger declared size is rejected before allocating. */
 const EXPANSION_MAX = 22
 const HASH_BITS = 13
 
-/** Decompresses either form. Throws CodecFault. */
+/** Decompresses xerial-framed or raw Snappy data. Throws CodecFault. */
 export function snappyDecompress(sent: Uint8Array, maxBytes: number, strictness: Strictness = 'strict'): Uint8Array {
   const bytes = strictness === 'lenient' && isXerial(sent) ? asOneStream(sent) : sent
   if (!isXerial(bytes)) {
@@ -56,7 +56,7 @@ export function snappyCompress(bytes: Uint8Array): Uint8Array {
   return out.subarray(0, at)
 }
 
-/** snappy-java also reads concatenated streams, each with its own header, and ignores an end too short to be a chunk's length. */
+/** Merges concatenated xerial streams and drops trailing bytes too short for a chunk length, because snappy-java accepts both. */
 function asOneStream(bytes: Uint8Array): Uint8Array {
   const out = new Uint8Array(bytes)
   let to = XERIAL_HEADER_BYTES
@@ -65,7 +65,7 @@ function asOneStream(bytes: Uint8Array): Uint8Array {
       at += XERIAL_HEADER_BYTES
       continue
     }
-    // A wrong length is found when the result is read.
+    // An invalid length is detected later, when the merged stream is decoded.
     const length = Math.min(4 + Math.max(0, int32At(bytes, at)), bytes.length - at)
     copyLiteral(bytes, at, out, to, length)
     to += length
@@ -203,7 +203,10 @@ function emitLiteral(source: Uint8Array, from: number, to: number, out: Uint8Arr
   return at + length
 }
 
-/** `distance` below 64 KiB. Pieces of 64, keeping the last one at 4 or more, which is what a short copy needs. */
+/**
+ * Writes a copy with `distance` below 64 KiB, in pieces of at most 64 bytes. The last piece keeps at least 4, the minimum for a short
+ * copy.
+ */
 function emitCopy(out: Uint8Array, at: number, distance: number, length: number): number {
   while (length > 0) {
     const piece = length > 67 ? 64 : length > 64 ? 60 : length

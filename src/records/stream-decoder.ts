@@ -24,7 +24,7 @@ interface Engine {
   readonly _writeState: Uint32Array
 }
 
-/** One stream, and how many bytes of the input it took. */
+/** The output of one compressed stream, and the number of input bytes that it consumed. */
 export interface DecodedStream {
   readonly buffer: Uint8Array
   readonly consumed: number
@@ -39,7 +39,7 @@ export interface StreamFormat {
 }
 
 const FIRST_OUTPUT_BYTES = 4096
-/** Node aborts the process if `writeSync` expects other arguments, and only the version tells that beforehand. */
+/** An allowlist, because Node aborts the process if `writeSync` gets the wrong arguments, and only the version reveals its signature. */
 const NODE_MAJORS_WITH_KNOWN_HANDLE: readonly number[] = [24, 26]
 
 function engineOf(stream: Stream): Engine | undefined {
@@ -58,13 +58,13 @@ export class StreamDecoder {
   #output: Uint8Array = Buffer.allocUnsafe(FIRST_OUTPUT_BYTES)
   #length = 0
 
-  /** `bytesMax`: of all streams together. */
+  /** `bytesMax` limits the total output of all streams. */
   constructor(format: StreamFormat, bytesMax: number) {
     this.#format = format
     this.#stream = format.create()
     this.#engine = engineOf(this.#stream)
     this.#bytesMax = bytesMax
-    // `decode` has thrown the error before it is emitted.
+    // Ignore the event, because `decode` has already thrown the error.
     this.#stream.on('error', () => {})
   }
 
@@ -72,7 +72,7 @@ export class StreamDecoder {
     return this.#length
   }
 
-  /** What was decoded, from this position on. */
+  /** Returns the decoded bytes from position `from` on. */
   output(from = 0): Uint8Array {
     return this.#output.subarray(from, this.#length)
   }
@@ -95,7 +95,7 @@ export class StreamDecoder {
     }
   }
 
-  /** For a codec whose decoder does not continue with the next stream. */
+  /** Resets the decoder between streams, for codecs that do not continue automatically. */
   reset(): void {
     if ('reset' in this.#stream) this.#stream.reset()
   }
@@ -115,7 +115,7 @@ export class StreamDecoder {
     return from + consumed
   }
 
-  /** One byte more than the limit tells output that fills it from output that exceeds it. */
+  /** Grows up to one byte beyond the limit, to distinguish output that exactly fills the limit from output that exceeds it. */
   #grow(): void {
     const grown = Buffer.allocUnsafe(Math.min(2 * this.#output.length, this.#bytesMax + 1))
     grown.set(this.#output)

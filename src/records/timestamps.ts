@@ -1,5 +1,5 @@
-// Record timestamps may be any int64, and consumers get them back exactly. Chronik itself (time index, retention, ListOffsets, the
-// maximum in a batch's header) sees one beyond ±2^53 as the nearest safe integer.
+// Record timestamps may be any int64, and consumers get them back exactly. Internally (time index, retention, ListOffsets, a batch
+// header's maximum), a timestamp beyond ±2^53 is clamped to the nearest safe integer.
 
 import { BASE_TIMESTAMP_AT, bigInt64At, int64At, isLogAppendTimeAt, MAX_TIMESTAMP_AT } from './batch-header.ts'
 import type { RecordCursor } from './record-cursor.ts'
@@ -7,7 +7,7 @@ import type { RecordCursor } from './record-cursor.ts'
 /** The sum of two numbers below this is exact. */
 const EXACT_BELOW = 2 ** 52
 
-/** Whether a base timestamp or a delta can be added as a number. */
+/** Whether a base timestamp or delta is small enough to be added exactly as a JavaScript number. */
 export const isNarrow = (ms: number): boolean => ms < EXACT_BELOW && ms > -EXACT_BELOW
 
 /** Whether a record with this base timestamp and delta needs `Level.WIDE_TIMESTAMPS`. */
@@ -24,14 +24,17 @@ export function appendTimeAt(bytes: Uint8Array, at: number): number | undefined 
   return nearestSafe(int64At(bytes, at + MAX_TIMESTAMP_AT))
 }
 
-/** Of the cursor's record, in the batch at `at` whose base timestamp is `baseMs` as `baseTimestampAt` gives it. */
+/** Returns the timestamp of the cursor's record, clamped to the safe integers. `baseMs` is the `baseTimestampAt` of the batch at `at`. */
 export function recordTimestamp(cursor: RecordCursor, baseMs: number, bytes: Uint8Array, at: number): number {
   const delta = cursor.timestampDelta
   if (isNarrow(baseMs) && isNarrow(delta)) return baseMs + delta
   return nearestSafe(Number(exactTimestamp(cursor, bytes, at)))
 }
 
-/** Base plus delta wraps around, as in Java: the delta between the two ends of the range does not fit in 64 bits. */
+/**
+ * Returns the record's exact timestamp. The sum wraps around as in Java, because the delta between extreme values does not fit in 64
+ * bits.
+ */
 export function exactTimestamp(cursor: RecordCursor, bytes: Uint8Array, at: number): bigint {
   const base = bigInt64At(bytes, at + BASE_TIMESTAMP_AT)
   return BigInt.asIntN(64, base + cursor.exactTimestampDelta)

@@ -1,4 +1,4 @@
-// Validation of produced batches, with builder, reader and rewriting around it: every rule has a batch that breaks it.
+// Tests the validation of produced batches, along with building, reading and rewriting. Every rule has a batch that violates it.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -49,7 +49,7 @@ function expectInvalid(bytes: Uint8Array, error: ValidationError, match: RegExp,
   assert.match(result.message, match)
 }
 
-/** A copy with a changed header, its CRC right again. */
+/** Returns a copy of the batch with a modified header and a recomputed CRC. */
 function changed(bytes: Uint8Array, change: (copy: Uint8Array) => void): Uint8Array {
   const copy = bytes.slice()
   change(copy)
@@ -57,13 +57,13 @@ function changed(bytes: Uint8Array, change: (copy: Uint8Array) => void): Uint8Ar
   return copy
 }
 
-/** A batch of one record whose body is given; `count` as declared. */
+/** Builds a batch from a raw payload, with `count` as its declared record count. */
 function handmade(payload: readonly number[], count = 1, codec: BatchOptions['codec'] = 'none'): Uint8Array {
   const head = buildBatch(records(count), { codec }).subarray(0, header.BATCH_HEADER_BYTES)
   return sealBatch(head, compress(codec, Uint8Array.from(payload)))
 }
 
-test('a batch of every codec is valid, is not touched, and its records come back', () => {
+test('a batch in every codec validates, stays unmodified and decodes to its records', () => {
   for (const codec of CODECS) {
     const sent = records(50)
     const batch = buildBatch(sent, { codec, producer: { producerId: 7, producerEpoch: 0, baseSequence: 5 } })
@@ -117,7 +117,7 @@ test('any records round-trip through builder, validation and reader', () => {
   )
 })
 
-test('what is not exactly one whole v2 batch is refused', () => {
+test('anything but exactly one complete v2 batch is rejected', () => {
   const batch = buildBatch(records(3))
   expectInvalid(new Uint8Array(0), 'INVALID_RECORD', /no record batch/)
   expectInvalid(Buffer.concat([batch, batch]), 'INVALID_RECORD', /exactly one/)
@@ -140,7 +140,7 @@ test('what is not exactly one whole v2 batch is refused', () => {
   expectInvalid(batch, 'MESSAGE_TOO_LARGE', /max\.message\.bytes/, { ...RULES, batchBytesMax: batch.length - 1 })
 })
 
-test('every flipped bit is found, but for those that the log stamps', () => {
+test('every flipped bit is detected, except in the fields that the log stamps', () => {
   const batch = buildBatch(records(3))
   for (let bit = 0; bit < batch.length * 8; bit++) {
     const at = bit >> 3
@@ -151,7 +151,7 @@ test('every flipped bit is found, but for those that the log stamps', () => {
   }
 })
 
-test('header fields that a client may not send so are refused', () => {
+test('header values that a client may not send are rejected', () => {
   const batch = buildBatch(records(3), { producer: { producerId: 7, producerEpoch: 1, baseSequence: 0 } })
   const with32 = (at: number, value: number): Uint8Array => changed(batch, (b) => header.putInt32(b, at, value))
   const withBits = (bits: number): Uint8Array => changed(batch, (b) => header.putInt16(b, header.ATTRIBUTES_AT, bits))
@@ -249,7 +249,7 @@ test('a truncated payload is refused at every byte', () => {
   }
 })
 
-test('hostile payloads under a right CRC never throw', () => {
+test('hostile payloads with a valid CRC never throw', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), fc.constantFrom(...CODECS), fc.boolean(), (payload, codec, raw) => {
       const head = buildBatch(records(2), { codec }).subarray(0, header.BATCH_HEADER_BYTES)
@@ -270,7 +270,7 @@ test('a payload that decompresses to more than allowed is too large', () => {
   }
 })
 
-test('timestamps out of range and missing keys name the records', () => {
+test('errors for out-of-range timestamps and missing keys identify the records', () => {
   const at = (timestampMs: number): NewRecord => ({ key: text('k'), value: null, timestampMs })
   const rules = { ...RULES, timestampBeforeMaxMs: 1000, timestampAfterMaxMs: 500 }
   const edges = buildBatch([at(NOW_MS - 1000), at(NOW_MS + 500), at(-1)])
@@ -294,7 +294,7 @@ test('timestamps out of range and missing keys name the records', () => {
   )
 })
 
-test('a wrong maximum timestamp is reported, and put right with a new CRC', () => {
+test('a wrong maximum timestamp is reported, and corrected with a new CRC', () => {
   const batch = changed(buildBatch(records(5)), (b) => header.putInt64(b, header.MAX_TIMESTAMP_AT, 5))
   const result = validateProduced(batch, RULES)
   assert(result.kind === 'valid')
@@ -329,7 +329,7 @@ test('recompression keeps everything but codec, length and CRC', () => {
   }
 })
 
-test('a producer stamp set later is the one that was built in', () => {
+test('setting the producer fields later gives the same batch as building with them', () => {
   const producer = { producerId: 2 ** 40, producerEpoch: 3, baseSequence: 0x7fff_ffff }
   const batch = buildBatch(records(3), { codec: 'gzip' })
   setProducer(batch, 0, producer)

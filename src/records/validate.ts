@@ -1,7 +1,7 @@
-// Checks what a producer sent for one partition before it may enter the log, as Kafka's
-// `ProduceRequest.validateRecords`, `UnifiedLog.analyzeAndValidateRecords` and `LogValidator` do together, and here
-// and there stricter: the offset deltas must be 0, 1, 2, …, nothing may follow the batch, and bits that only brokers
-// set must be clear. It changes nothing; repair.ts rewrites what only Kafka's leniency accepts.
+// Validates a produced batch before it is appended, like Kafka's `ProduceRequest.validateRecords`,
+// `UnifiedLog.analyzeAndValidateRecords` and `LogValidator` together. It is stricter in places: offset deltas must be 0, 1, 2, …,
+// nothing may follow the batch, and broker-only bits must be clear. It modifies nothing; repair.ts rewrites the batches that only
+// Kafka would accept.
 
 import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
@@ -12,25 +12,25 @@ import { isNarrow, isWide, recordTimestamp } from './timestamps.ts'
 
 export interface ValidationRules {
   readonly nowMs: number
-  /** message.timestamp.type */
+  /** The topic's `message.timestamp.type`. */
   readonly timestampType: 'CreateTime' | 'LogAppendTime'
-  /** message.timestamp.before.max.ms; Infinity where Kafka has 2^63 − 1. */
+  /** The topic's `message.timestamp.before.max.ms`. Infinity represents Kafka's 2^63 − 1. */
   readonly timestampBeforeMaxMs: number
-  /** message.timestamp.after.max.ms */
+  /** The topic's `message.timestamp.after.max.ms`. */
   readonly timestampAfterMaxMs: number
-  /** max.message.bytes: of the whole batch as sent. */
+  /** The topic's `max.message.bytes`, which limits the whole batch as sent. */
   readonly batchBytesMax: number
-  /** What a compressed batch may decompress to. */
+  /** The maximum decompressed size of a batch. */
   readonly uncompressedBytesMax: number
-  /** A compacted topic takes no record without a key. */
+  /** True for a compacted topic, which rejects records without a key. */
   readonly keyRequired: boolean
   /** Only Produce ≥ 7 may carry zstd (KIP-110). */
   readonly zstdAllowed: boolean
-  /** Timestamps beyond ±2^53 may be stored: every node can read them (Level.WIDE_TIMESTAMPS). */
+  /** Whether timestamps beyond ±2^53 may be stored, because every node can read them (`Level.WIDE_TIMESTAMPS`). */
   readonly wideTimestampsAllowed?: boolean | undefined
 }
 
-/** Kafka's error names and codes that validation can end in. */
+/** The Kafka errors that validation can return, with their codes. */
 export const VALIDATION_ERRORS = {
   CORRUPT_MESSAGE: 2,
   MESSAGE_TOO_LARGE: 10,
@@ -43,15 +43,12 @@ export type ValidationError = keyof typeof VALIDATION_ERRORS
 export interface ValidBatch {
   readonly kind: 'valid'
   readonly codec: Codec
-  /** Its records, if the batch is compressed. */
+  /** The decompressed records, or undefined if the batch is not compressed. */
   readonly decompressed: Uint8Array | undefined
   readonly recordCount: number
   /** The largest timestamp of its records, -1 where none has one. */
   readonly maxTimestampMs: number
-  /**
-   * False when the header claims another maximum. Kafka puts it right, since the time index rests on it:
-   * `setTimestamps` does.
-   */
+  /** False if the header's maximum timestamp is wrong. The time index depends on it, so `setTimestamps` must correct it, as Kafka does. */
   readonly maxTimestampRight: boolean
 }
 
@@ -60,7 +57,7 @@ export interface InvalidBatch {
   readonly error: ValidationError
   readonly code: number
   readonly message: string
-  /** Which records were at fault (KIP-467), where it was the records. At most `RECORD_ERRORS_MAX`. */
+  /** The offending records (KIP-467), at most `RECORD_ERRORS_MAX`. Empty if the error concerns the whole batch. */
   readonly recordErrors: readonly RecordError[]
 }
 
@@ -71,12 +68,12 @@ export interface RecordError {
 
 export const RECORD_ERRORS_MAX = 100
 
-/** `bytes` is all that was sent for the partition. */
+/** Validates `bytes`, the records that a Produce request sent for one partition. */
 export function validateProduced(bytes: Uint8Array, rules: ValidationRules): ValidBatch | InvalidBatch {
   return checkFrame(bytes, rules) ?? checkHeader(bytes, rules) ?? checkRecords(bytes, rules)
 }
 
-/** One whole batch of a known format, no more, with the right CRC. */
+/** Checks that the input is exactly one complete v2 batch with a valid CRC. */
 function checkFrame(bytes: Uint8Array, rules: ValidationRules): InvalidBatch | undefined {
   if (bytes.length === 0) return invalid('INVALID_RECORD', 'there is no record batch')
   if (bytes.length <= header.MAGIC_AT) return invalid('CORRUPT_MESSAGE', 'the batch is cut off')
@@ -226,7 +223,7 @@ function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
   }
 }
 
-/** Both inclusive, and safe integers. A record without a timestamp is taken whatever they are. */
+/** Returns the inclusive range of accepted timestamps, as safe integers. A record without a timestamp is always accepted. */
 function takenTimes(rules: ValidationRules): { earliestMs: number; latestMs: number } {
   const isChecked = rules.timestampType === 'CreateTime'
   const beforeMaxMs = isChecked ? rules.timestampBeforeMaxMs : Infinity
@@ -237,7 +234,7 @@ function takenTimes(rules: ValidationRules): { earliestMs: number; latestMs: num
   }
 }
 
-/** Well-formed records of which the topic does not take some: they are named, since a client may drop just those (KIP-467). */
+/** Builds the error for well-formed records that the topic rejects. It lists them, because a client may drop just those (KIP-467). */
 function refuseRecords(cursor: RecordCursor, bytes: Uint8Array, rules: ValidationRules): InvalidBatch {
   const { earliestMs, latestMs } = takenTimes(rules)
   const recordErrors: RecordError[] = []

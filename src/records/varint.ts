@@ -1,7 +1,7 @@
 // Zigzag varints as record batches use them (Kafka's `ByteUtils`, after Protocol Buffers): small magnitudes of either sign
 // take few bytes. Writing is here; reading is in `record-cursor.ts`, inlined where it is hot.
 
-/** The bytes that `value` (int32) takes. */
+/** The encoded length in bytes of an int32. */
 export function varintBytes(value: number): number {
   const zigzag = ((value << 1) ^ (value >> 31)) >>> 0
   if (zigzag < 0x80) return 1
@@ -18,7 +18,7 @@ export function putVarint(bytes: Uint8Array, at: number, value: number): number 
   return at
 }
 
-/** The bytes that `value` (a safe integer) takes. */
+/** The encoded length in bytes of a safe integer. */
 export function varlongBytes(value: number): number {
   // The sign is the lowest bit, so the first byte carries six bits of the magnitude.
   let magnitude = Math.floor((value < 0 ? -(value + 1) : value) / 64)
@@ -41,7 +41,7 @@ export function putVarlong(bytes: Uint8Array, at: number, value: number): number
   return at
 }
 
-/** The varlong of any int64. */
+/** Encodes any int64 as a varlong. */
 export function wideVarlong(value: bigint): Uint8Array {
   const bytes: number[] = []
   let zigzag = BigInt.asUintN(64, (value << 1n) ^ (value >> 63n))

@@ -7,7 +7,7 @@ const PRIME_3 = 0xc2b2ae3d | 0
 const PRIME_4 = 0x27d4eb2f
 const PRIME_5 = 0x165667b1
 
-/** Of `bytes[from, to)`, as an unsigned 32-bit integer. */
+/** Hashes `bytes[from, to)` to an unsigned 32-bit integer. */
 export function xxhash32(bytes: Uint8Array, from: number, to: number): number {
   let at = from
   let hash: number

@@ -1,4 +1,4 @@
-// What is applied of a log that is compacted while it is followed, and of one that begins anew (law R10).
+// Tests applying a log that is compacted while it is being followed, or that is reset (law R10).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -13,7 +13,7 @@ import { ReplicatedLogDouble } from './testing/double.ts'
 
 const text = (bytes: Uint8Array | null): string => new TextDecoder().decode(bytes ?? undefined)
 
-/** Of each key the newest value. */
+/** A state machine that keeps the latest value of each key. */
 function follower() {
   const log = new ReplicatedLogDouble()
   const time = new FakeClock()
@@ -50,7 +50,7 @@ function follower() {
 const put = (key: string, value: string | null): Uint8Array =>
   buildBatch([{ key: Buffer.from(key), value: value === null ? null : Buffer.from(value), timestampMs: 0 }])
 
-test('R10: a log that begins anew without the ends of keys has none of these keys left', async () => {
+test('R10: after a reset to a log without their tombstones, deleted keys are gone from the state', async () => {
   const { log, time, state, applied } = follower()
   log.append(put('a', '1'))
   log.append(put('b', '1'))
@@ -59,7 +59,7 @@ test('R10: a log that begins anew without the ends of keys has none of these key
   const kept = log.read({ from: asOffset(1), below: asOffset(2), maxBytes: 1 }).chunks[0]!.slice()
   const epoch = asLeaderEpoch(leaderEpochAt(kept, 0))
   log.loseLeadership({ leader: asNodeId(2) })
-  // The tombstone of a lay at 2; the leader has neither it nor the value.
+  // The tombstone for key a was at offset 2. The leader has neither it nor the value.
   log.beginAnew(asOffset(3))
   await time.settle()
   assert.deepEqual([...state.keys()], [])
@@ -71,14 +71,14 @@ test('R10: a log that begins anew without the ends of keys has none of these key
   assert.deepEqual([...state.keys()], ['b'])
 })
 
-test('R10: what is compacted past a reader that is behind is read from the beginning', async () => {
+test('R10: a lagging reader replays from the start if compaction has overtaken it', async () => {
   const { log, time, state, begun } = follower()
   log.autoCommit = false
   log.append(put('a', '1'))
   log.append(put('b', '1'))
   log.commit()
   assert.equal(log.highWatermark, 2)
-  // Read and not applied yet, when compaction takes the end of a key further on.
+  // Compaction removes a later tombstone while a read is waiting to be applied.
   log.tombstonesRemovedBelow = asOffset(5)
   await time.settle()
   assert.equal(begun.count, 1)

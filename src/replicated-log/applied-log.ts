@@ -1,6 +1,6 @@
-// Follows one replicated log and applies what is committed, in order, each batch once: by replay at start, from the log as
-// a follower, and from memory as a leader, which has its own pending batches at hand. It says when this node may serve: it
-// leads, its epoch start is committed, and everything up to that start is applied (law R9).
+// Applies the committed batches of one replicated log to a state machine, in order and exactly once. It reads them from the log at
+// startup and as a follower, and takes its own pending batches from memory as a leader. It also signals when this node may serve: it
+// leads, its epoch start is committed, and everything before that is applied (law R9).
 
 import { assert } from '../base/assert.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '../base/brand.ts'
@@ -11,28 +11,28 @@ import { AppliedSnapshots, type SnapshotInterval } from './applied-snapshots.ts'
 import type { AppendRejection, CommitOutcome, ReplicatedLog } from './replicated-log.ts'
 
 export interface AppliedLogHandlers<Entry> {
-  /** What each of the concatenated batches holds. Throws when it is not what this version can read. */
+  /** Decodes concatenated batches into their entries. Throws if this version cannot read them. */
   decode(batches: Uint8Array): readonly DecodedBatch<Entry>[]
-  /** One committed batch. `next` is the offset after it. Must not throw. */
+  /** Applies one committed batch. `next` is the offset after it. Must not throw. */
   apply(entries: readonly Entry[], next: Offset): void
-  /** This node serves in the epoch from now on. */
+  /** Called when this node starts serving as leader in this epoch. */
   onServing?(epoch: LeaderEpoch): void
   /**
-   * Everything that was applied is to be forgotten: the log begins anew, or was compacted past where this node had come to,
-   * so that the ends of keys are missing from what it would read next (law R10). Only for logs that are compacted.
+   * Called when all applied state must be discarded, because the log was reset or compaction removed tombstones that this node has
+   * not read yet (law R10). Only needed for compacted logs.
    */
   onBegunAnew?(): void
-  /** Absent: the log keeps everything, or compaction takes what is outlived. */
+  /** Absent if the log keeps all records or relies on compaction. */
   readonly snapshots?: SnapshotHandlers
-  /** It no longer does: what it proposed and is not applied may or may not come back through `apply`. */
+  /** Called when this node stops serving. Its unapplied proposals may or may not be delivered through `apply` later. */
   onResigned?(): void
 }
 
 export interface SnapshotHandlers {
   readonly every: SnapshotInterval
-  /** Everything that was applied. */
+  /** Serializes all applied state. */
   take(): Uint8Array
-  /** In the place of everything that was applied. Throws when it is not what this version can read. */
+  /** Replaces all applied state with the snapshot. Throws if this version cannot read it. */
   restore(snapshot: Uint8Array, next: Offset): void
 }
 
@@ -60,7 +60,7 @@ interface Pending<Entry> {
 }
 
 const REPLAY_READ_BYTES_MAX = 1 << 20
-/** How long until a damaged range is read again, which may be healed by then. */
+/** The delay before a damaged range is read again, by when it may have been repaired. */
 const DAMAGE_RETRY_MS = 100
 
 export class AppliedLog<Entry> {
@@ -75,14 +75,14 @@ export class AppliedLog<Entry> {
   #waiters: { readonly offset: Offset; readonly resolve: () => void }[] = []
   #serving: LeaderEpoch | undefined
   #reading = false
-  /** There was something to do while it was reading. */
+  /** True if `#advance` was called while a read was in progress. */
   #missed = false
   readonly #snapshots: AppliedSnapshots | undefined
-  /** The newest snapshot was looked for, as a start does, and again where the log is damaged. */
+  /** True once the newest snapshot has been looked up. That happens at startup, and again if the log is damaged. */
   #looked = false
-  /** Grows with each beginning anew: what was read before is not applied. */
+  /** Incremented on each reset, so that the results of earlier reads are not applied. */
   #life = 0
-  /** The log's, when this life began. */
+  /** The log's `tombstonesRemovedBelow` at startup or at the last reset. */
   #tombstonesRemovedBelow: Offset
   #proposing = false
   #closed = false
@@ -125,12 +125,12 @@ export class AppliedLog<Entry> {
     })
   }
 
-  /** Begins to apply. Separate from the constructor, so that the handlers' owner is complete before its first call. */
+  /** Starts applying. Separate from the constructor, so that the handlers' owner is fully constructed before they are called. */
   start(): void {
     this.#advance()
   }
 
-  /** Everything below it is applied. */
+  /** All records below this offset are applied. */
   get appliedTo(): Offset {
     return this.#appliedTo
   }
@@ -141,8 +141,8 @@ export class AppliedLog<Entry> {
   }
 
   /**
-   * Appends one batch that encodes the entries. They are applied when it commits, before `committed` resolves. Only while
-   * serving: what was decided against the state of another epoch must not get in.
+   * Appends one batch that encodes the entries. They are applied when it commits, before `committed` resolves. Rejected unless this
+   * node is serving, so that a decision based on another epoch's state never enters the log.
    */
   propose(
     entries: readonly Entry[],
@@ -150,7 +150,7 @@ export class AppliedLog<Entry> {
     writer: Pick<ReplicatedLog, 'append'> = this.log,
   ): ProposeResult {
     if (this.#serving === undefined) return { kind: 'rejected', reason: 'not-leader' }
-    // Commit may be told from within the append; the batch must be known as pending by then.
+    // The commit may be signalled from within `append`, so defer applying until the batch is recorded as pending.
     this.#proposing = true
     const result = writer.append(batch, { expectedEpoch: this.#serving })
     this.#proposing = false
@@ -162,27 +162,27 @@ export class AppliedLog<Entry> {
     return { kind: 'accepted', committed: this.#appliedOutcome(committed, end) }
   }
 
-  /** Resolves when everything that is committed by now is applied. False: this node no longer follows the log. */
+  /** Resolves to true when everything committed so far is applied, or to false if applying has stopped. */
   async caughtUp(): Promise<boolean> {
     const committed = this.log.highWatermark
     await this.#whenApplied(committed)
     return this.#appliedTo >= committed
   }
 
-  /** Or nothing is applied any more. */
+  /** Resolves once everything below `offset` is applied, or applying has stopped. */
   async #whenApplied(offset: Offset): Promise<void> {
     if (this.#appliedTo >= offset || this.#closed) return
     await new Promise<void>((resolve) => this.#waiters.push({ offset, resolve }))
   }
 
-  /** Usually applied before the commit is told; not where someone else appended in between, which takes a read. */
+  /** Delays a committed outcome until the batch is applied. That only takes time if another writer's batch must be read first. */
   async #appliedOutcome(committed: Promise<CommitOutcome>, end: Offset): Promise<CommitOutcome> {
     const outcome = await committed
     if (outcome.kind !== 'committed' || this.#appliedTo >= end) return outcome
     return (await this.caughtUp()) ? outcome : { kind: 'unknown', reason: 'closed' }
   }
 
-  /** Stops applying. The log is its owner's to close. */
+  /** Stops applying. The log's owner must close the log itself. */
   close(): void {
     if (this.#closed) return
     this.#closed = true
@@ -218,7 +218,7 @@ export class AppliedLog<Entry> {
     this.#wake(this.#appliedTo)
   }
 
-  /** A read that was needed for a foreign batch may have applied what was pending after it. */
+  /** Drops pending batches that were already applied by a read for another writer's batch. */
   #dropReplayed(): void {
     while ((this.#pending[0]?.base ?? Infinity) < this.#appliedTo) this.#pending.shift()
   }
@@ -236,7 +236,7 @@ export class AppliedLog<Entry> {
     this.#snapshots?.applied({ records: entries.length, bytes })
   }
 
-  /** What would be applied next can't be read here any more; a snapshot stands for it. */
+  /** True if the next records to apply are no longer stored locally, so that a snapshot must replace them. */
   get #isBehindStart(): boolean {
     return this.#snapshots !== undefined && this.#appliedTo < this.log.localStart
   }
@@ -257,7 +257,7 @@ export class AppliedLog<Entry> {
         this.#handlers.snapshots?.restore(found.bytes, found.at.offset)
         this.#wake(this.#appliedTo)
       }
-      // Otherwise with the next commit, or when the leader's is here.
+      // Otherwise retry on the next commit, or when the leader's snapshot arrives.
       if (!this.#isBehindStart || this.#missed) this.#advance()
     })
     restored.catch((error: unknown) => this.#failed(error))
@@ -305,8 +305,8 @@ export class AppliedLog<Entry> {
   }
 
   /**
-   * Reads are awaited only where storage could not answer at once. Undefined: closed, or to be tried again, since the range is
-   * damaged and other replicas are there to heal it from (law R5). A replica by itself has nowhere to heal from.
+   * Reads committed batches. Returns undefined if the log is closed or the read should be retried, as when a damaged range can be
+   * repaired from other replicas (law R5). Damage on a sole replica is thrown, because it cannot be repaired.
    */
   async #read(from: Offset, below: Offset): Promise<{ chunks: readonly Uint8Array[]; next: Offset } | undefined> {
     const life = this.#life
@@ -318,7 +318,7 @@ export class AppliedLog<Entry> {
         return undefined
       }
       if (error instanceof StoreError && error.code === 'offset-out-of-range') {
-        // The log begins anew, or its start moved on.
+        // The log was reset, or its start offset has advanced.
         if (this.#life !== life || from < this.log.logStart) return undefined
       }
       if (error instanceof StoreError && error.code === 'not-local' && this.#isBehindStart) {
@@ -326,7 +326,7 @@ export class AppliedLog<Entry> {
       }
       if (error instanceof StoreError && error.code === 'corrupt' && !this.log.isSoleVoter) {
         await sleepFor(this.#timers, DAMAGE_RETRY_MS)
-        // The leader's snapshot may have come: damage below its log start is healed by nothing else.
+        // Look for a snapshot again, because only the leader's snapshot can repair damage below the leader's log start.
         this.#looked = false
         return undefined
       }
@@ -334,7 +334,7 @@ export class AppliedLog<Entry> {
     }
   }
 
-  /** Some that were to be read next went while this node was still behind them. */
+  /** True if compaction has removed tombstones that this node had not read yet. */
   get #lacksTombstones(): boolean {
     const { tombstonesRemovedBelow } = this.log
     return tombstonesRemovedBelow > this.#tombstonesRemovedBelow && tombstonesRemovedBelow > this.#appliedTo

@@ -1,6 +1,6 @@
-// Snapshots of a state that is applied from a log, so that the log need not be kept, nor replayed, for ever. Each replica takes
-// its own, of what is applied and so committed; where there are two, the leader moves the log start to the older, so that the
-// newer one may be damaged. A replica behind that is installed with the leader's (law R10).
+// Takes snapshots of a log's state machine, so that the log need not be kept or replayed forever. Each replica snapshots its own
+// applied, and therefore committed, state. Once there are two snapshots, the leader advances the log start only to the older, in case
+// the newer is damaged. A replica behind the log start is sent the leader's snapshot (law R10).
 //
 // Invariant: once the local start has moved, a snapshot at or above it is durable here.
 
@@ -10,10 +10,10 @@ import { sleepFor } from '../env/retry.ts'
 import type { Snapshot } from '../storage/store.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
 
-/** How much may be applied until the next snapshot. */
+/** How much is applied between two snapshots. Reaching either limit triggers one. */
 export interface SnapshotInterval {
   readonly records: number
-  /** Of batches in the log. */
+  /** Measured as the size of the batches in the log. */
   readonly bytes: number
 }
 
@@ -24,13 +24,13 @@ export interface AppliedSnapshotsOptions {
   /** The state as of `appliedTo`. */
   readonly take: () => Uint8Array
   readonly appliedTo: () => Offset
-  /** Resolves once everything below the offset is applied, or nothing is applied any more. */
+  /** Resolves once everything below the offset is applied, or applying has stopped. */
   readonly whenApplied: (offset: Offset) => Promise<void>
-  /** What must not fail did. */
+  /** Called on a fatal error. */
   readonly failed: (error: unknown) => void
 }
 
-/** How long until a snapshot that could not be written is tried again. */
+/** The delay before a failed snapshot write is retried. */
 const RETRY_MS = 1_000
 
 export class AppliedSnapshots {
@@ -38,7 +38,7 @@ export class AppliedSnapshots {
   #records = 0
   #bytes = 0
   #taking: Promise<boolean> | undefined
-  /** Of the newest that is durable here; 0: there is none. */
+  /** The offset of the newest durable local snapshot, or 0 if there is none. */
   #newest: Offset = asOffset(0)
   #closed = false
 
@@ -46,7 +46,7 @@ export class AppliedSnapshots {
     this.#options = options
   }
 
-  /** The newest above `from`, where the state is. Undefined: there is none, or there will be one (`onSnapshot`, a commit). */
+  /** Returns the newest snapshot above the applied offset `from`, or undefined if none is needed or one is still to come. */
   async find(from: Offset): Promise<Snapshot | undefined> {
     const { log } = this.#options
     const { held, ahead, read } = await log.snapshots.survey()
@@ -57,14 +57,14 @@ export class AppliedSnapshots {
       this.#newest = at.offset
       return snapshot
     }
-    // What is ahead came with an install: it counts once the log has come there.
+    // A snapshot that is ahead of the log was installed by the leader, and becomes usable once the log has reached it.
     if (from >= log.localStart || ahead.length > 0 || log.needSnapshot()) return undefined
     throw new Error(
       `the state cannot be rebuilt: no snapshot can be read, and the log begins only at offset ${log.localStart}`,
     )
   }
 
-  /** Something was applied, up to a batch's end. */
+  /** Counts an applied batch, and starts a snapshot if one is due. */
   applied({ records, bytes }: SnapshotInterval): void {
     const { every } = this.#options
     this.#records += records
@@ -73,12 +73,12 @@ export class AppliedSnapshots {
     this.#begin()
   }
 
-  /** Undefined: one that covers what goes is durable. */
+  /** Resolves once a durable snapshot covers the records below `offset`. Returns undefined if one already does. */
   beforeLogStart(offset: Offset): Promise<void> | undefined {
     return offset <= this.#newest ? undefined : this.#keepTo(offset)
   }
 
-  /** A follower is to begin where this replica does, and no snapshot could be read. */
+  /** Takes a snapshot because a follower needs one and none could be read. */
   wanted(): boolean {
     const { appliedTo, log } = this.#options
     if (appliedTo() >= log.localStart) this.#begin()
@@ -93,7 +93,7 @@ export class AppliedSnapshots {
     const { timers, whenApplied } = this.#options
     while (this.#newest < offset) {
       await whenApplied(offset)
-      // The log start stays where it is.
+      // Never resolve, so that the log start does not move.
       if (this.#closed) return new Promise<void>(() => {})
       if (await this.#take()) continue
       await sleepFor(timers, RETRY_MS)
@@ -104,7 +104,7 @@ export class AppliedSnapshots {
     this.#take().catch(this.#options.failed)
   }
 
-  /** Resolves to whether one is durable: this one, or the one that was being taken. */
+  /** Takes a snapshot, or joins the one in progress. Resolves to whether it is durable. */
   #take(): Promise<boolean> {
     const { log, take, appliedTo } = this.#options
     const offset = appliedTo()
@@ -113,7 +113,7 @@ export class AppliedSnapshots {
     }
     this.#records = 0
     this.#bytes = 0
-    // Of the epoch of the last record: that much is committed.
+    // Use the epoch of the last applied record, because that position is known to be committed.
     const at = { epoch: log.epochs.epochAt(asOffset(offset - 1)), offset }
     this.#taking = log.snapshots.save(at, take()).then((durable) => {
       this.#taking = undefined

@@ -1,5 +1,4 @@
-// Bounds how long requests wait for their commits. All wait for the same time, so the first to come is the first to run out,
-// and one timer serves them all.
+// Times out requests that wait for their commits. All use the same timeout, so they expire in arrival order and share one timer.
 
 import type { Clock, Timer, Timers } from '../env/env.ts'
 import type { CommitOutcome } from './replicated-log.ts'
@@ -13,10 +12,10 @@ interface Waiting {
 export class CommitDeadlines {
   readonly #clock: Clock
   readonly #timers: Timers
-  /** In order; the settled ones go when the timer meets them. */
+  /** In arrival order. Settled entries are removed when the timer reaches them. */
   #queue: Waiting[] = []
   #timer: Timer | undefined
-  /** Whose commit is not settled, whether their time ran out or not. */
+  /** The number of unsettled commits, including those whose requests have timed out. */
   #open = 0
 
   constructor(clock: Clock, timers: Timers) {
@@ -24,7 +23,7 @@ export class CommitDeadlines {
     this.#timers = timers
   }
 
-  /** What `committed` says, or `undefined` when the time ran out: then the outcome is unknown. */
+  /** Resolves with the outcome of `committed`, or with undefined on timeout, in which case the outcome is unknown. */
   within(committed: Promise<CommitOutcome>, timeoutMs: number): Promise<CommitOutcome | undefined> {
     return new Promise((resolve, reject) => {
       const atMs = this.#clock.monotonicMs() + timeoutMs
@@ -46,7 +45,7 @@ export class CommitDeadlines {
     this.#rest()
   }
 
-  /** Nobody waits: no timer, no memory of those who did. */
+  /** Cancels the timer and clears the queue, since nothing is waiting. */
   #rest(): void {
     this.#timer?.cancel()
     this.#timer = undefined

@@ -9,7 +9,7 @@ export const COMMITTED: CommitOutcome = { kind: 'committed' }
 
 interface Waiter {
   readonly end: Position
-  /** Monotonic; 0 without metrics. */
+  /** The monotonic time at which the wait began, or 0 if metrics are off. */
   readonly sinceMs: number
   readonly settle: OnCommit
   readonly token: number
@@ -44,7 +44,7 @@ export class CommitWaiters {
       const waiter: Waiter = this.#first
       this.#first = waiter.next
       if (waiter.next === undefined) this.#last = undefined
-      // A settled waiter in the old generation would keep all its successors alive.
+      // Unlink it, because a settled waiter in the GC's old generation would keep all its successors alive.
       waiter.next = undefined
       this.#metrics?.commits.observe((nowMs - waiter.sinceMs) / 1000)
       waiter.settle(COMMITTED, waiter.token)

@@ -1,10 +1,10 @@
-// What clients are told of what became of a coordinator's records.
+// Maps the outcome of a coordinator's write to the error code that clients see.
 
 import { unreachable } from '../base/assert.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { AppendRejection, CommitOutcome } from './replicated-log.ts'
 
-/** As Kafka translates them (CoordinatorOperationExceptionHelper): clients look for the coordinator again. */
+/** Follows Kafka's CoordinatorOperationExceptionHelper, so that clients rediscover the coordinator. */
 export function coordinatorRejectionCode(rejection: AppendRejection): ErrorCode {
   switch (rejection) {
     case 'not-leader':
@@ -21,7 +21,7 @@ export function unknownErrorCode(reason: Extract<CommitOutcome, { kind: 'unknown
   return reason === 'quorum-lost' ? ErrorCode.COORDINATOR_NOT_AVAILABLE : ErrorCode.NOT_COORDINATOR
 }
 
-/** Undefined: the time ran out. An unknown outcome is never a success. */
+/** Maps a commit outcome, or undefined for a timeout, to an error code. An unknown outcome is never reported as success. */
 export function outcomeErrorCode(outcome: CommitOutcome | undefined): ErrorCode {
   if (outcome === undefined) return ErrorCode.COORDINATOR_NOT_AVAILABLE
   return outcome.kind === 'committed' ? ErrorCode.NONE : unknownErrorCode(outcome.reason)

@@ -1,4 +1,4 @@
-// A coordinator that keeps words: what it answers while it loads, serves and loses its place, what it reads over, and what falls due.
+// Tests a toy coordinator: its responses while loading, serving and resigning, which records it skips, and its timers.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -36,7 +36,7 @@ function shardOver(log: ReplicatedLogDouble) {
   return { shard, time, words, events }
 }
 
-test('it loads before it serves, and no longer serves once another node may', async () => {
+test('a partition loads before it serves, and stops serving once another node may lead', async () => {
   const log = new ReplicatedLogDouble({ follower: true })
   const { shard, time, events } = shardOver(log)
   const answer = (): string => errorName(shard.unavailable)
@@ -53,7 +53,7 @@ test('it loads before it serves, and no longer serves once another node may', as
   assert.deepEqual(events, ['serves ', 'resigns'])
 })
 
-test('records that make no sense and kinds that are not known are passed over', async () => {
+test('malformed records and unknown record types are skipped', async () => {
   const log = new ReplicatedLogDouble()
   const written = ['a', 'nonsense', 'later kind', 'b']
   log.append(buildBatch(written.map((word) => ({ key: null, value: Buffer.from(word), timestampMs: 0 }))))
@@ -67,7 +67,7 @@ test('records that make no sense and kinds that are not known are passed over', 
   assert.equal(events[1], 'serves a b')
 })
 
-test('a client hears in time that the outcome is unknown, and the write counts all the same', async () => {
+test('a timed-out write reports an unknown outcome, and is still applied when it commits', async () => {
   const log = new ReplicatedLogDouble()
   const { shard, time, words } = shardOver(log)
   assert.equal(errorName(await shard.append(['a']).settled), 'NONE')
@@ -84,7 +84,7 @@ test('a client hears in time that the outcome is unknown, and the write counts a
   assert.deepEqual(words, ['a', 'b', 'ended'])
 })
 
-test('what is refused is not written', async () => {
+test('a rejected write is not appended', async () => {
   const log = new ReplicatedLogDouble()
   const { shard, time } = shardOver(log)
   const large = shard.append(['x'.repeat(16 * 1024 * 1024)])
@@ -96,7 +96,7 @@ test('what is refused is not written', async () => {
   await time.settle()
 })
 
-test('what nobody waits for is written in pieces, as far as it is taken', async () => {
+test('background writes are split into batches, and stop at the first rejection', async () => {
   const log = new ReplicatedLogDouble()
   const { shard, time, words, events } = shardOver(log)
   const many = Array.from({ length: 2_500 }, (_, i) => String(i))
@@ -110,7 +110,7 @@ test('what nobody waits for is written in pieces, as far as it is taken', async 
   assert.equal(words.length, 2_500)
 })
 
-test('what falls due does so only while it serves', async () => {
+test('timers fire only while the partition serves', async () => {
   const log = new ReplicatedLogDouble()
   const { shard, time, events } = shardOver(log)
   events.splice(0)
@@ -132,7 +132,7 @@ test('what falls due does so only while it serves', async () => {
   assert.deepEqual(events, ['resigns', 'serves '])
 })
 
-test('what runs again and again ends with the leadership in which it began, even if it ends that itself', async () => {
+test('a periodic task stops with the leadership in which it began, even if the task itself ends that', async () => {
   const log = new ReplicatedLogDouble()
   const { shard, time, events } = shardOver(log)
   shard.every(
@@ -147,7 +147,7 @@ test('what runs again and again ends with the leadership in which it began, even
   assert.equal(events.filter((event) => event === 'due').length, 1)
 })
 
-test('R10: a log that begins anew leaves nothing of what was applied', async () => {
+test('R10: a log reset discards all applied state', async () => {
   const log = new ReplicatedLogDouble()
   const { shard, time, words } = shardOver(log)
   await shard.append(['a']).settled
@@ -157,7 +157,7 @@ test('R10: a log that begins anew leaves nothing of what was applied', async () 
   assert.deepEqual(words, [])
 })
 
-test('a decision can wait for the pending writes of its key, or of the shard', async () => {
+test('a decision can wait for the pending writes of its key, or of the whole partition', async () => {
   const log = new ReplicatedLogDouble()
   const { shard, time, words } = shardOver(log)
   log.autoCommit = false

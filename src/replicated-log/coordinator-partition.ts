@@ -1,5 +1,5 @@
-// One partition of a topic in which a coordinator keeps its state, as `__consumer_offsets`. Each replica applies what is committed; the
-// one that leads also answers for it, writes, and does what falls due. What the records mean is their `CoordinatorState`'s business.
+// One partition of a coordinator's state topic, such as `__consumer_offsets`. Every replica applies the committed records. The leader
+// also serves requests, writes records and runs timers. The `CoordinatorState` defines what the records mean.
 
 import type { Env } from '../env/env.ts'
 import { TIMER_MS_MAX, type Timer } from '../env/env.ts'
@@ -14,7 +14,7 @@ import { outcomeErrorCode, coordinatorRejectionCode, unknownErrorCode } from './
 import { readRecordBatches, type RecordBatch } from './record-batches.ts'
 import type { CommitOutcome, ReplicatedLog } from './replicated-log.ts'
 
-/** Where an entry lies in the log. */
+/** The log metadata of the record that an entry came from. */
 export interface RecordContext {
   readonly offset: number
   readonly timestampMs: number
@@ -27,20 +27,20 @@ export interface TransactionEnd {
   readonly committed: boolean
 }
 
-/** None of these may throw, but for `decode`. */
+/** The state machine of one coordinator partition. No method may throw, except `decode`. */
 export interface CoordinatorState<Entry> {
   encode(entry: Entry): { readonly key: Uint8Array | null; readonly value: Uint8Array | null }
-  /** Undefined: a kind that is not known here. Throws ProtocolError where the record makes no sense. */
+  /** Returns undefined for an unknown record type. Throws ProtocolError if the record is malformed. */
   decode(record: LogRecord): Entry | undefined
-  /** The entry is committed. This happens on every replica alike. */
+  /** Applies a committed entry. Called on every replica. */
   apply(entry: Entry, context: RecordContext): void
-  /** A transaction marker is committed. It ends whatever its producer has open, which may be nothing. */
+  /** Applies a committed transaction marker, which ends the producer's open transaction if it has one. */
   endTransaction?(end: TransactionEnd): void
-  /** Everything that was applied is to be forgotten: the log is read again from its start. */
+  /** Discards all applied state, because the log will be replayed from its start. */
   clear(): void
-  /** This node answers for the state from now on. Everything that earlier leaders committed is applied. */
+  /** Called when this node becomes the coordinator. Everything that earlier leaders committed has been applied. */
   serve(): void
-  /** It no longer does. What only the leader knew goes, and whoever waits for it is told. */
+  /** Called when this node stops being the coordinator. Must drop leader-only state and notify any waiting requests. */
   resign(): void
 }
 
@@ -48,7 +48,7 @@ export interface CoordinatorPartitionOptions<Entry> {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
   readonly log: ReplicatedLog
   readonly state: CoordinatorState<Entry>
-  /** How long a client waits for its write. */
+  /** How long a client request waits for its write to commit. */
   readonly commitTimeoutMs: () => number
 }
 
@@ -59,18 +59,18 @@ export interface CoordinatorWriteOptions {
   readonly transaction?: {
     readonly producerId: number
     readonly producerEpoch: number
-    /** Appends the batch to the shard's log, and opens the transaction in the partition's producer state. */
+    /** Appends the batch to the partition's log, and opens the transaction in its producer state. */
     readonly writer: Pick<ReplicatedLog, 'append'>
   }
 }
 
 export interface CoordinatorWrite {
   readonly accepted: boolean
-  /** Of the first entry, in the leader epoch `serving`; -1 if the write was refused. */
+  /** The offset of the first entry, in the leader epoch `serving`. -1 if the write was rejected. */
   readonly baseOffset: number
-  /** What the client is told, in time. */
+  /** The error code for the client. Resolves within the commit timeout. */
   readonly settled: Promise<ErrorCode>
-  /** Resolves when the entries are applied, or this node no longer knows whether they will be. */
+  /** Resolves when the entries are applied, or their outcome has become unknown to this node. */
   readonly ended: Promise<void>
 }
 
@@ -81,9 +81,9 @@ interface PendingWrite {
   readonly ended: Promise<void>
 }
 
-/** A generation of a group, with all its subscriptions and assignments, is one record. Kafka has such a bound, too. */
+/** Large, because a group generation with all its subscriptions and assignments is one record. Kafka has a similar limit. */
 const BATCH_BYTES_MAX = 16 * 1024 * 1024
-/** In a batch that nobody waits for, so that it does not hold up those of clients. */
+/** The most entries in one background batch, so that it does not delay client writes. */
 const PIECE_ENTRIES_MAX = 1000
 
 export class CoordinatorPartition<Entry> {
@@ -91,7 +91,7 @@ export class CoordinatorPartition<Entry> {
   readonly #applied: AppliedLog<Replayed<Entry>>
   readonly #deadlines: CommitDeadlines
   readonly #timers = new Set<Timer>()
-  /** The last write of each key, and of the shard, until it has ended. Writes commit in order. */
+  /** The last pending write of each key, and of the whole partition. That suffices because writes commit in order. */
   readonly #lastWrites = new Map<string, PendingWrite>()
   #lastWrite: PendingWrite | undefined
 
@@ -124,7 +124,7 @@ export class CoordinatorPartition<Entry> {
     })
   }
 
-  /** Begins to follow the log. Separate from the constructor, so that the state's owner is complete before its first call. */
+  /** Starts applying the log. Separate from the constructor, so that the state's owner is fully constructed before it is called. */
   start(): void {
     this.#applied.start()
   }
@@ -134,18 +134,18 @@ export class CoordinatorPartition<Entry> {
     this.#deadlines.close()
   }
 
-  /** The epoch in which this node answers for the state, if it does. */
+  /** The epoch in which this node serves as coordinator, or undefined if it does not. */
   get serving(): AppliedLog<Entry>['serving'] {
     return this.#applied.serving
   }
 
-  /** 0 while this node answers for the state, otherwise what clients are told. */
+  /** NONE while this node serves as coordinator, otherwise the error code for clients. */
   get unavailable(): ErrorCode {
     if (this.serving !== undefined) return ErrorCode.NONE
     return this.#options.log.role.kind === 'leader' ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS : ErrorCode.NOT_COORDINATOR
   }
 
-  /** As `unavailable`, after making sure that no other node has taken over (law R9). */
+  /** Like `unavailable`, but first confirms that no other node has taken over (law R9). */
   async confirm(): Promise<ErrorCode> {
     if (this.unavailable !== ErrorCode.NONE) return this.unavailable
     const confirmed = await this.#options.log.readBarrier()
@@ -153,14 +153,14 @@ export class CoordinatorPartition<Entry> {
     return (await this.#applied.caughtUp()) ? this.unavailable : ErrorCode.NOT_COORDINATOR
   }
 
-  /** Writes all of the entries or none. They are applied before a client hears of success. */
+  /** Writes the entries atomically. They are applied before the client sees success. */
   append(entries: readonly Entry[], options: CoordinatorWriteOptions = {}): CoordinatorWrite {
     const { env, log, state } = this.#options
     const timestampMs = env.clock.nowMs()
     const records = entries.map((entry) => ({ ...state.encode(entry), timestampMs }))
     const batch = buildBatch(records, batchOptionsOf(options))
     if (batch.length > BATCH_BYTES_MAX) return refused(ErrorCode.UNKNOWN_SERVER_ERROR)
-    // Known before the append, which may commit and apply the batch at once.
+    // Compute the offsets first, because the append may commit and apply the batch at once.
     const baseOffset = log.logEnd.offset
     const producerId = options.transaction?.producerId ?? NO_PRODUCER_ID
     const result = this.#applied.propose(
@@ -173,14 +173,17 @@ export class CoordinatorPartition<Entry> {
     return { accepted: true, baseOffset, settled: this.#inTime(result.committed), ended }
   }
 
-  /** Resolves when the key's writes have ended; undefined if it has none. Another waiter may write first, so ask again afterwards. */
+  /**
+   * Resolves when the key's pending writes have ended, or is undefined if it has none. Check again afterwards: another waiter may
+   * write first.
+   */
   pendingWrite(key: string): Promise<void> | undefined {
     return this.#lastWrites.get(key)?.ended
   }
 
   /**
-   * Resolves with 0 when all writes so far (of the key, if one is given) are committed and applied. A response that was decided against
-   * pending writes must wait for this, even if it wrote nothing itself.
+   * Resolves with NONE when all writes so far (of the key, if one is given) are committed and applied. A response that was based on
+   * pending writes must wait for this, even if its request wrote nothing.
    */
   flushed(key?: string): Promise<ErrorCode> {
     const last = key === undefined ? this.#lastWrite : this.#lastWrites.get(key)
@@ -202,7 +205,7 @@ export class CoordinatorPartition<Entry> {
     return write
   }
 
-  /** For what no client waits for. False when not all were accepted: the caller is to find what is left again later. */
+  /** Appends background entries in bounded batches. Returns false if a batch was rejected; the caller must retry the rest later. */
   appendInPieces(entries: readonly Entry[]): boolean {
     const { env, log } = this.#options
     for (let i = 0; i < entries.length; i += PIECE_ENTRIES_MAX) {
@@ -216,7 +219,7 @@ export class CoordinatorPartition<Entry> {
     return true
   }
 
-  /** Calls `run` once, unless this node resigns before. */
+  /** Calls `run` once after the delay, unless this node resigns first. */
   after(delayMs: number, run: () => void): void {
     if (this.serving === undefined) return
     const timer = this.#options.env.timers.after(Math.min(delayMs, TIMER_MS_MAX), () => {
@@ -226,7 +229,7 @@ export class CoordinatorPartition<Entry> {
     this.#timers.add(timer)
   }
 
-  /** Calls `run` again and again until this node resigns. */
+  /** Calls `run` periodically until this node resigns. */
   every(intervalMs: () => number, run: () => void): void {
     const epoch = this.serving
     this.after(intervalMs(), () => {
@@ -245,8 +248,8 @@ export class CoordinatorPartition<Entry> {
   }
 
   /**
-   * Clients may write to these topics as to any other (Kafka lets its admin client do so), so a record that makes no sense is
-   * no damage of the node's own, and must not keep it from serving all the others.
+   * Skips malformed records. Clients can write to these topics (Kafka lets its admin client do so), so such a record is not local
+   * corruption and must not stop the node from serving.
    */
   #decode(record: LogRecord): Entry | undefined {
     const { env, log, state } = this.#options
@@ -267,7 +270,7 @@ function refused(errorCode: ErrorCode): CoordinatorWrite {
   return { accepted: false, baseOffset: -1, settled, ended: Promise.resolve() }
 }
 
-/** As in Kafka, a coordinator's transactional batch has no sequence: the coordinator never sends it twice. */
+/** As in Kafka, a coordinator's transactional batch has no sequence number, because the coordinator never retries it. */
 function batchOptionsOf({ transaction }: CoordinatorWriteOptions): BatchOptions {
   if (transaction === undefined) return {}
   const { producerId, producerEpoch } = transaction

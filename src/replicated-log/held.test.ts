@@ -1,5 +1,5 @@
-// The seam over a group of three voters: who waits for all of them (min.insync.replicas beyond a majority) hears of the last one, be
-// it the leader itself, and a leader that hands over says so.
+// Tests `ReplicatedLog` with three voters. A wait for all of them (min.insync.replicas above a majority) ends when the last one has
+// the batch, even if that is the leader. A leader also reports when it is transferring leadership.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -43,7 +43,7 @@ async function ledByOne() {
   return { until, log, group: groups[at]!, host, successor: asNodeId(next.nodeId) }
 }
 
-test('a batch that the followers hold before their leader does is held by all', async () => {
+test('whenHeld resolves for a batch that the followers persist before their leader', async () => {
   const { until, log, host } = await ledByOne()
   host.stallDisk(50)
   const result = log.append(opaqueBatch(1))
@@ -54,7 +54,7 @@ test('a batch that the followers hold before their leader does is held by all', 
   assert.equal(outcome, 'committed')
 })
 
-test('a leader that hands over takes nothing new, and says so before it is asked to', async () => {
+test('a leader that is transferring leadership reports handsOver and rejects new appends', async () => {
   const { until, log, group, successor } = await ledByOne()
   assert.equal(log.handsOver, false)
   group.transfer(successor)

@@ -1,4 +1,4 @@
-// What is counted of the replicated logs of a node: how long commits take, who was elected and why.
+// Metrics of a node's replicated logs: commit latency, elections and their reasons, and leader changes.
 
 import type { LeaderEpoch, NodeId } from '../base/brand.ts'
 import { SECONDS } from '../base/metrics/buckets.ts'
@@ -9,13 +9,13 @@ import type { RaftRole } from '../raft/roles.ts'
 
 /** Why a replica campaigned. */
 type ElectionReason =
-  /** It knew no leader since it was opened. */
+  /** The replica has not seen a leader since it was opened. */
   | 'start'
-  /** The node of its leader can't be reached. */
+  /** The leader's node is unreachable. */
   | 'leader-down'
-  /** That node is there, and leads the log no longer. */
+  /** The leader's node is up, but no longer leads the log. */
   | 'leader-resigned'
-  /** The leader handed over to it. */
+  /** The leader transferred its leadership to this replica. */
   | 'transfer'
 
 export class LogMetrics {
@@ -47,7 +47,7 @@ export class LogMetrics {
   }
 }
 
-/** Follows the roles of one replica. */
+/** Counts elections and leader changes from the role changes of one replica. */
 export class RoleWatch {
   readonly #metrics: LogMetrics
   #role: RaftRole = 'follower'
@@ -63,7 +63,7 @@ export class RoleWatch {
     const { role, term, leader } = raft
     const isNew = role !== this.#role || term !== this.#term
     if (role === 'candidate' && isNew) {
-      // Only who is told to campaigns while it has a leader.
+      // A replica that has a leader campaigns only during a leadership transfer.
       const reason = this.#leader === undefined ? this.#reason : 'transfer'
       this.#metrics.elections.of(reason).add()
     } else if (this.#leader !== undefined && leader === undefined) {

@@ -1,12 +1,11 @@
-// The observers of one log. An observer follows the log's state, so one that throws leaves it behind: the process must end
-// rather than serve from it.
+// The observers of one log. An observer that throws has missed a state change, so the process exits instead of serving stale state.
 
 import type { Host } from '../env/env.ts'
 import type { LogObserver } from './replicated-log.ts'
 
 export class Observers {
   readonly #host: Pick<Host, 'fatal'>
-  /** Replaced, never changed, so that an observer may leave while others are being called. */
+  /** Copy-on-write, so that an observer may unsubscribe while others are being called. */
   #all: readonly LogObserver[] = []
 
   constructor(host: Pick<Host, 'fatal'>) {
@@ -24,7 +23,7 @@ export class Observers {
     return this.#all.length === 0
   }
 
-  /** What the observers answer; undefined where none of them does. */
+  /** Calls every observer and waits for the promises that they return. Returns undefined if none returns one. */
   ask(question: (observer: LogObserver) => Promise<void> | undefined): Promise<void> | undefined {
     const answers: Promise<void>[] = []
     this.notify((observer) => {
@@ -34,14 +33,14 @@ export class Observers {
     return answers.length === 0 ? undefined : Promise.all(answers).then(() => undefined)
   }
 
-  /** The answer of the first observer that has one. */
+  /** Returns the first result that is not undefined. */
   first<T>(question: (observer: LogObserver) => T | undefined): T | undefined {
     let answer: T | undefined
     this.notify((observer) => (answer ??= question(observer)))
     return answer
   }
 
-  /** Whether every one of them, and there is one, lets records go that readers may still ask for. */
+  /** Whether there are observers and all of them allow deleting local records that readers may still request. */
   get allowRelease(): boolean {
     let allowed = !this.empty
     this.notify((observer) => (allowed &&= observer.allowsRelease?.() === true))

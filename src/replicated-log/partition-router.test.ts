@@ -1,4 +1,4 @@
-// From a key to its shard, or to why there is none.
+// Tests routing from a key to its coordinator partition, or to an error code.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -15,7 +15,7 @@ class Shard implements RoutedPartition {
   }
 }
 
-/** Keys are the numbers of their partitions. */
+/** In this router, each key is the number of its partition. */
 function routerOf(options: { partitions?: number; created?: ErrorCode } = {}) {
   const topic = { partitions: options.partitions }
   const log = new FakeLogger()
@@ -37,7 +37,7 @@ function routerOf(options: { partitions?: number; created?: ErrorCode } = {}) {
   return { router, log, answer }
 }
 
-test('a key leads to the shard of its partition while that serves here', () => {
+test('a key routes to its partition while that partition serves on this node', () => {
   const { router, answer } = routerOf({ partitions: 3 })
   const log = new ReplicatedLogDouble()
   router.add(1, log)
@@ -53,7 +53,7 @@ test('a key leads to the shard of its partition while that serves here', () => {
   assert.deepEqual([shard.closed, answer('1')], [true, 'NOT_COORDINATOR'])
 })
 
-test('a closed router has closed its shards and takes no others', () => {
+test('closing the router closes its partitions, and it accepts no new ones', () => {
   const { router, answer } = routerOf({ partitions: 1 })
   const log = new ReplicatedLogDouble()
   router.add(0, log)
@@ -63,7 +63,7 @@ test('a closed router has closed its shards and takes no others', () => {
   assert.deepEqual([shard?.closed, answer('0'), [...router.all()]], [true, 'COORDINATOR_NOT_AVAILABLE', []])
 })
 
-test('whoever looks for a coordinator has its topic created', async () => {
+test('looking up a coordinator creates its topic', async () => {
   const { router, answer } = routerOf()
   assert.equal(answer('5'), 'COORDINATOR_NOT_AVAILABLE')
   assert.deepEqual(await router.find('5'), { errorCode: ErrorCode.NONE, errorMessage: null, partition: 2 })

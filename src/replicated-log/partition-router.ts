@@ -1,23 +1,23 @@
-// A coordinator's shards on this node, one for each replica of a partition of its topic, and the way from a key (the name of a group) to
-// the shard, or to the node, that answers for it.
+// Holds a coordinator's partitions on this node, one for each local replica of its topic, and routes a key (such as a group id) to
+// the partition or node that coordinates it.
 
 import type { Logger } from '../env/env.ts'
 import { ErrorCode, errorMessage } from '../protocol/error-codes.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
 
-/** What the router must know of a shard. */
+/** What the router needs from a coordinator partition. */
 export interface RoutedPartition {
-  /** 0 while this node answers for the shard, otherwise what clients are told. */
+  /** NONE while this node serves the partition, otherwise the error code for clients. */
   readonly unavailable: ErrorCode
   close(): void
 }
 
-/** A shard that serves, or why there is none. */
+/** The serving coordinator partition for a key, or the error code if there is none. */
 export type Route<Shard> =
   | { readonly shard: Shard; readonly errorCode: typeof ErrorCode.NONE }
   | { readonly shard: undefined; readonly errorCode: ErrorCode }
 
-/** For FindCoordinator: the partition whose leader coordinates. */
+/** The result for FindCoordinator: the partition whose leader is the key's coordinator. */
 export interface FoundPartition {
   readonly errorCode: ErrorCode
   readonly errorMessage: string | null
@@ -29,11 +29,11 @@ export interface PartitionRouterOptions<Shard> {
   readonly log: Logger
   readonly open: (log: ReplicatedLog) => Shard
   readonly topic: {
-    /** With its article, for the node's own log. */
+    /** Names the topic in log messages, including the article ("the …"). */
     readonly description: string
-    /** Undefined while there is no such topic. */
+    /** Returns undefined while the topic does not exist. */
     readonly partitionCount: () => number | undefined
-    /** Resolves with 0 when the topic is there (or was created), otherwise with why it is not. */
+    /** Resolves with NONE if the topic exists or was created, otherwise with the error code. */
     readonly create: () => Promise<ErrorCode>
     readonly partitionOf: (key: string, partitionCount: number) => number
   }
@@ -48,13 +48,13 @@ export class PartitionRouter<Shard extends RoutedPartition> {
     this.#options = options
   }
 
-  /** This node has a replica of the partition. */
+  /** Registers a local replica of the partition. */
   add(partition: number, log: ReplicatedLog): void {
     if (this.#closed || this.#shards.has(partition)) return
     this.#shards.set(partition, this.#options.open(log))
   }
 
-  /** The replica is going away. */
+  /** Closes the partition because its local replica is being removed. */
   remove(partition: number): void {
     this.#shards.get(partition)?.close()
     this.#shards.delete(partition)
@@ -66,12 +66,12 @@ export class PartitionRouter<Shard extends RoutedPartition> {
     this.#shards.clear()
   }
 
-  /** Whether they serve or not. */
+  /** Returns all local partitions, whether or not they are serving. */
   all(): Iterable<Shard> {
     return this.#shards.values()
   }
 
-  /** Whether it serves or not. */
+  /** Returns the local partition with this index, whether or not it is serving. */
   at(partition: number): Shard | undefined {
     return this.#shards.get(partition)
   }
@@ -86,7 +86,7 @@ export class PartitionRouter<Shard extends RoutedPartition> {
     return unavailable === ErrorCode.NONE ? { shard, errorCode: ErrorCode.NONE } : noShard(unavailable)
   }
 
-  /** Creates the topic when it is missing, and then answers COORDINATOR_NOT_AVAILABLE until it is there. */
+  /** Finds the key's partition. Creates the topic if it is missing, and returns COORDINATOR_NOT_AVAILABLE until it exists. */
   async find(key: string): Promise<FoundPartition> {
     const { log, topic } = this.#options
     if (topic.partitionCount() === undefined) {

@@ -1,4 +1,4 @@
-// The replicated logs of this node, over its Raft groups.
+// Implements `LogHost`, this node's set of replicated logs, on top of its Raft groups.
 
 import { assert } from '../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
@@ -29,11 +29,11 @@ export class RaftLogHost implements LogHost {
   readonly #opening = new Map<LogId, Promise<ReplicatedLog>>()
   #closed = false
 
-  /** The node is opened before and closed after the host by its owner. */
+  /** The caller owns `node`, and must open it before and close it after this host. */
   constructor(options: {
     readonly node: MultiRaft
     readonly host: Pick<Host, 'fatal'>
-    /** Absent: nothing is counted. */
+    /** If absent, no metrics are recorded. */
     readonly metrics?: Metrics | undefined
   }) {
     this.#node = options.node
@@ -101,7 +101,7 @@ export class RaftLogHost implements LogHost {
     return this.#logs.get(id)
   }
 
-  /** Fails with StoreError `storage-full` when a new log can't be created. A sole voter leads when it resolves. */
+  /** Fails with StoreError `storage-full` if a new log cannot be created. A sole voter is the leader when this resolves. */
   open(spec: LogSpec): Promise<ReplicatedLog> {
     assert(!this.#closed, () => `open ${spec.id} on a closed host`)
     const open = this.#logs.get(spec.id)
@@ -122,7 +122,7 @@ export class RaftLogHost implements LogHost {
       const [log] = logs
       assert(log !== undefined && !this.#closed, () => `${id} opened while its host closed`)
       this.#logs.set(id, log)
-      // A suspect by itself never leads (law R5).
+      // A suspect sole voter never becomes leader (law R5).
       if (group.isSoleVoter && !group.raft.suspect) await leadership(log)
       return log
     } finally {
@@ -172,7 +172,7 @@ export class RaftLogHost implements LogHost {
     await stored.settled()
   }
 
-  /** What was accepted becomes durable and, where a majority answers in time, is answered; the store stays open. */
+  /** Flushes accepted appends and closes the logs. Appends that a majority acknowledges in time still commit. The store stays open. */
   async close(): Promise<void> {
     if (this.#closed) return
     await Promise.allSettled(this.#opening.values())
@@ -184,7 +184,7 @@ export class RaftLogHost implements LogHost {
   }
 }
 
-/** An election with one voter needs only its own disk. */
+/** Resolves when the log is an established leader or is closed. A sole voter's election needs only its own disk. */
 function leadership(log: RaftLog): Promise<void> {
   return new Promise((resolve) => {
     const established = (): boolean => log.role.kind === 'leader' && log.role.established

@@ -1,4 +1,4 @@
-// The seam over a group of one voter, whose store's syncs the test drives.
+// Tests `RaftLog` with a single voter, on a store whose syncs the test controls.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -24,7 +24,7 @@ function appended(log: ReplicatedLog, batch: Uint8Array) {
   return { ...result, committed: log.whenCommitted(result.end) }
 }
 
-/** Lets everything that is ready run, and tells whether the promise is still waiting. */
+/** Runs all ready callbacks, and returns whether the promise is still pending. */
 async function waiting(promise: Promise<unknown>): Promise<boolean> {
   const idle = Symbol('idle')
   const turn = new Promise((resolve) => setImmediate(() => resolve(idle)))
@@ -94,7 +94,7 @@ test('an append is stamped in place, and committed only when durable', async () 
   assert.deepEqual(seen, ['committed 5', 'a', 'b'])
 })
 
-test('what was not durable is gone after a power cut, and its offsets are taken again', async () => {
+test('appends that were not durable are lost in a power failure, and their offsets are reused', async () => {
   const { store, log } = await manual()
   appended(log, opaqueBatch(1))
   store.sync()
@@ -107,7 +107,7 @@ test('what was not durable is gone after a power cut, and its offsets are taken 
   assert.equal(appended(again, opaqueBatch(1)).baseOffset, 1)
 })
 
-test('whenCommitted waits for a position of its own, in any order', async () => {
+test('each whenCommitted waits for its own position, in whatever order they are called', async () => {
   const { store, log } = await manual()
   const order: number[] = []
   const ends = [1, 2, 3].map(() => appended(log, opaqueBatch(1)).end)
@@ -134,7 +134,7 @@ test('a full disk and a stale epoch refuse the append and leave no trace', async
   assert.equal(log.logEnd.offset, 0)
 })
 
-test('closing the host answers what becomes durable; a drop leaves the rest unknown', async () => {
+test('closing the host commits what becomes durable, and a drop leaves pending appends unknown', async () => {
   const store = new MemoryStore()
   const host = hostOver(store)
   const log = await host.open(spec)
@@ -157,7 +157,7 @@ test('closing the host answers what becomes durable; a drop leaves the rest unkn
   assert.deepEqual(log.append(opaqueBatch(1)), { kind: 'rejected', reason: 'closed' })
 })
 
-test('the log start moves to at most the commit and tells the observers', async () => {
+test('the log start advances at most to the commit, and observers are notified', async () => {
   const store = new MemoryStore()
   const log = await hostOver(store).open(spec)
   await appended(log, opaqueBatch(5)).committed

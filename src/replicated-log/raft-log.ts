@@ -1,4 +1,4 @@
-// The seam to replication over Raft: what state machines and partitions see of one group's replica on this node.
+// Implements `ReplicatedLog` on Raft: the view that state machines and partitions have of one group's local replica.
 
 import { assert } from '../base/assert.ts'
 import type { LeaderEpoch, LocalStart, LogId, NodeId, Offset } from '../base/brand.ts'
@@ -32,7 +32,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
   #holding: Holding[] = []
   #role: Role
   #highWatermark: Offset
-  /** Somebody follows the log. */
+  /** Resolves when the first observer is added. */
   readonly #observed = Promise.withResolvers<void>()
   #state: 'open' | 'closing' | 'ended' = 'open'
 
@@ -144,7 +144,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     return new Promise((settle) => this.#holding.push({ position, voters, settle }))
   }
 
-  /** A leader that is not established yet first commits its epoch start: before, its commit may be stale. */
+  /** A leader that is not established yet first waits for its epoch start to commit, because until then its commit may be stale. */
   async readBarrier(): Promise<CommitOutcome> {
     const { role } = this
     if (this.#state === 'ended') return CLOSED
@@ -190,7 +190,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
   async release(to: Offset): Promise<boolean> {
     if (this.#state !== 'open' || !this.#observers.allowRelease) return false
     const upTo = Math.min(to, this.#highWatermark)
-    // All segments before another are sealed.
+    // Every segment before the one found is sealed.
     const begin = this.segments().findLast(({ baseOffset }) => baseOffset <= upTo)?.baseOffset
     return begin !== undefined && (await this.#group.release(begin))
   }
@@ -205,7 +205,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     if (this.#state === 'open') this.#state = 'closing'
   }
 
-  /** Whoever still waits learns that the outcome is unknown. */
+  /** Closes the log. Pending waits resolve with an unknown outcome. */
   end(): void {
     if (this.#state === 'ended') return
     this.#state = 'ended'
@@ -222,12 +222,12 @@ export class RaftLog implements ReplicatedLog, GroupListener {
   }
 
   onTruncated(to: Position): void {
-    // The log begins anew (law R10).
+    // Truncation below the high watermark happens only when the log is reset (law R10).
     if (to.offset < this.#highWatermark) this.#highWatermark = to.offset
     this.#observers.notify((observer) => observer.onTruncated?.(to))
   }
 
-  /** A replica that has just opened waits for those who will follow it. */
+  /** A replica that has just opened first waits for an observer, so that no records are deleted before one can act. */
   beforeLogStart(logStart: Offset): Promise<void> | undefined {
     const ask = () => this.#observers.ask((observer) => observer.beforeLogStart?.(logStart))
     return this.#observers.empty ? this.#observed.promise.then(ask) : ask()
@@ -298,7 +298,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
   }
 }
 
-/** Someone who waits for more voters than a majority. */
+/** A pending `whenHeld` call, which waits for more voters than a majority. */
 interface Holding {
   readonly position: Position
   readonly voters: number

@@ -1,4 +1,4 @@
-// The records of a log that state machines replay, batch by batch.
+// Decodes the record batches of a log for replay by state machines.
 
 import { asOffset, type Offset } from '../base/brand.ts'
 import {
@@ -22,7 +22,7 @@ export interface RecordBatch {
   readonly next: Offset
 }
 
-/** Control batches hold no records of a state machine, but they take offsets: they come out empty. Throws BadBatchError. */
+/** Decodes concatenated batches. Control batches take offsets but are returned without records. Throws BadBatchError. */
 export function readRecordBatches(batches: Uint8Array): RecordBatch[] {
   const read: RecordBatch[] = []
   for (const at of batchesIn(batches)) {

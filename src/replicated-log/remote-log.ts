@@ -1,4 +1,4 @@
-// What readers may ask for, and this replica's disk no longer has: a partition reads it through this door.
+// The interface through which a partition reads records from tiered storage once they are no longer on its local disk.
 
 import type { Offset } from '../base/brand.ts'
 import type { TierState } from '../base/tier-state.ts'
@@ -13,17 +13,17 @@ export interface AbortedRange {
 }
 
 export interface RemoteLog {
-  /** Undefined: nothing of this log is elsewhere. */
+  /** Undefined if no part of this log is in tiered storage. */
   readonly state: TierState | undefined
   /**
-   * Reads from this node's object store now, to prove that it has the records from `from` up to `to` and their aborted transactions.
-   * Returns how far it has them without a gap: `from` where the store is unavailable, lacks the first object, or is fenced.
-   * Rejects only for a bug.
+   * Verifies, by reading from this node's object store, that it has the records from `from` up to `to` and their aborted
+   * transactions. Returns the offset up to which it has them without a gap, which is `from` if the store is unavailable, lacks the
+   * first object, or is fenced. Rejects only for a bug.
    */
   verifiedUpTo(from: Offset, to: Offset): Promise<Offset>
   /**
-   * As StoredLog.read, for what lies below the local start. `below` may lie above the tier's end: the answer ends there at the latest.
-   * Fails with StoreError `offset-out-of-range` where the bucket has none of it, and with ObjectStoreError.
+   * Like StoredLog.read, for offsets below the local start. The result stops at the end of tiered storage even if `below` is higher.
+   * Fails with StoreError `offset-out-of-range` if none of the range is in tiered storage, or with ObjectStoreError.
    */
   read(request: ReadRequest): Promise<StoredBytes>
   /**
@@ -31,10 +31,10 @@ export interface RemoteLog {
    * StoreError `not-local` unless the bucket has the whole range, and with ObjectStoreError.
    */
   abortedIn(from: Offset, to: Offset): Promise<readonly AbortedRange[]>
-  /** As StoredLog.seekTimestamp, among what is in the bucket. */
+  /** Like StoredLog.seekTimestamp, for the records in tiered storage. */
   seekTimestamp(timestampMs: number, below: Offset): Promise<Offset | undefined>
-  /** The oldest segments in the bucket, as many as `wanted` takes before it says no. */
+  /** Returns the oldest segments in tiered storage, up to the first for which `wanted` returns false. */
   oldest(wanted: (segment: SegmentInfo) => boolean): Promise<readonly SegmentInfo[]>
-  /** Of all that is in the bucket; -1 where it has no timestamp. */
+  /** The highest timestamp in tiered storage, or -1 if there is none. */
   maxTimestampMs(): Promise<number>
 }

@@ -1,6 +1,6 @@
-// The seam that everything above replication appends to. A replicated log is one Raft group, of one voter on a node by
-// itself, of several in a cluster; `raft-log.ts` implements it. Every change of state above it goes
-// decide → append → apply: nothing takes effect, and nothing is answered, before it is committed.
+// The interface through which all higher modules use replication. A replicated log is one Raft group, with one voter on a standalone
+// node and several in a cluster; `raft-log.ts` implements it. Every state change above it follows decide → append → apply: nothing
+// takes effect, and no response is sent, before the commit.
 
 import type { LeaderEpoch, LocalStart, LogId, NodeId, Offset } from '../base/brand.ts'
 import type { EpochTable } from '../base/epoch-table.ts'
@@ -21,16 +21,16 @@ import type {
 } from '../storage/store.ts'
 
 export type Role =
-  /** `established` once the own epoch start is committed: only then may it serve reads that must not be stale (law R9). */
+  /** A leader is `established` once its epoch start is committed. Only then may it serve linearizable reads (law R9). */
   | { readonly kind: 'leader'; readonly epoch: LeaderEpoch; readonly established: boolean }
   | { readonly kind: 'follower'; readonly epoch: LeaderEpoch; readonly leader: NodeId | undefined }
 
-/** Certainly not written. */
+/** Why an append was rejected. A rejected append was definitely not written. */
 export type AppendRejection = 'not-leader' | 'fenced-epoch' | 'storage-full' | 'closed'
 
 /**
- * `unknown` is its own outcome: the bytes may or may not survive. It must reach the client as a timeout or as
- * NOT_ENOUGH_REPLICAS_AFTER_APPEND, never as success and never as "not written".
+ * The result of waiting for a commit. `unknown` means that the records may or may not survive. It must reach the client as a timeout
+ * or as NOT_ENOUGH_REPLICAS_AFTER_APPEND, never as success and never as "not written".
  */
 export type CommitOutcome =
   | { readonly kind: 'committed' }
@@ -40,46 +40,47 @@ export type AppendResult =
   | {
       readonly kind: 'accepted'
       readonly baseOffset: Offset
-      /** Exclusive end: once it is committed, so is this append. */
+      /** The exclusive end of the append, which is committed once the commit reaches this position. */
       readonly end: Position
     }
   | { readonly kind: 'rejected'; readonly reason: AppendRejection }
 
-/** What a state machine above the log must follow, on leaders and followers alike (law R9). Called synchronously, in order. */
+/** Callbacks by which a state machine follows the log, on leaders and followers alike (law R9). Called synchronously, in order. */
 export interface LogObserver {
   /** Leader only, before `append` returns, with the stamped batches of any writer. They are not committed yet. */
   onAppended?(batches: Uint8Array): void
-  /** Follower only, after the leader's batches (stamped, whole) were accepted into the local log; not yet committed. */
+  /** Follower only. Called after complete, stamped batches from the leader were appended locally. They are not committed yet. */
   onReplicated?(batches: Uint8Array, baseOffset: Offset): void
   /**
-   * After the local log was cut back: forget everything above the position. Committed records go so too where the log begins
-   * anew (law R10): they come again, without those that compaction removed, and the high watermark is the log start.
+   * Called after the local log was truncated, so everything above the position must be discarded. If the log is reset (law R10), that
+   * includes committed records: they are replicated again, minus those that compaction removed, and the high watermark returns to the
+   * log start.
    */
   onTruncated?(to: Position): void
-  /** The commit moved; it never moves back, except where the log begins anew. */
+  /** Called when the high watermark advances. It never decreases, except when the log is reset. */
   onCommitted?(highWatermark: Offset): void
   onRoleChanged?(role: Role): void
   /**
-   * Before this replica's log start moves there, for what must be kept of the records that go; it moves once the promise has
-   * resolved. Undefined: nothing is to be done. Must not reject. The offset is committed.
+   * Called before this replica's log start advances to this committed offset, so that state from the deleted records can be saved.
+   * The log start moves once the promise resolves. Return undefined if there is nothing to do. Must not reject.
    */
   beforeLogStart?(logStart: Offset): Promise<void> | undefined
   onLogStartChanged?(logStart: Offset): void
   /**
-   * Whether records may go from this disk that readers may still ask for, elsewhere. None goes unless every observer says so: one that
-   * reads the whole log again after a start can't spare them.
+   * Whether local records may be deleted while they remain readable from tiered storage. Every observer must agree, because one that
+   * replays the whole log at startup needs them.
    */
   allowsRelease?(): boolean
   /**
-   * Leader only: another replica is to begin where this one does, and no snapshot that covers what lies below could be read.
-   * True: there will be one. False, or nobody answers: there is nothing to know.
+   * Leader only. Called when another replica needs a snapshot of the state below the local start, and none could be read. Return true
+   * if one will be taken. False, or no handler, means that the log has no such state.
    */
   snapshotWanted?(): boolean
-  /** A snapshot of the leader's is here now, durable (law R10); the log may not hold its position yet. */
+  /** Called when a snapshot from the leader is durable here (law R10). The log may not have reached its position yet. */
   onSnapshot?(): void
   /** Leader only: tiered storage has the committed records from the local start up to here, so a new replica may skip them. */
   remoteEnd?(): Offset | undefined
-  /** Reads from tiered storage to prove that it has the range; resolves to how far it does. */
+  /** Verifies by reading that tiered storage has the range. Resolves to the offset up to which it does. */
   verifyRemote?(range: SegmentRange): Promise<Offset>
   onClosed?(): void
 }
@@ -87,19 +88,19 @@ export interface LogObserver {
 export interface ReplicatedLog {
   readonly id: LogId
   readonly role: Role
-  /** It leads and hands that over: it takes nothing new, so that its successor can catch up. */
+  /** True while this leader is transferring leadership. It accepts no appends, so that its successor can catch up. */
   readonly handsOver: boolean
-  /** Where readers may begin. */
+  /** The log start offset, which is the first offset that consumers can read. */
   readonly logStart: Offset
-  /** As StoredLog.localStart: what is read, compacted or replayed on this replica begins there. */
+  /** The first offset on this replica's disk (see StoredLog.localStart). Local reads, compaction and replay begin there. */
   readonly localStart: LocalStart
-  /** The accepted end of the local log. */
+  /** The end of the local log, including appends that are not durable yet. */
   readonly logEnd: Position
-  /** The committed offset as known here: everything below it is on a majority, durable. */
+  /** The commit offset as this replica knows it. Everything below it is durable on a majority. */
   readonly highWatermark: Offset
   readonly epochs: EpochTable
   readonly bytes: number
-  /** The configuration that this replica's log ends with. A learner is not in it, and may lag behind the group's. */
+  /** The latest voter configuration in this replica's log. It excludes learners, and may lag behind the group's. */
   readonly voterSet: VoterSet
   /** The nodes of `voterSet`. */
   readonly voters: readonly NodeId[]
@@ -107,7 +108,7 @@ export interface ReplicatedLog {
   readonly isSoleVoter: boolean
   /** Leader only: the offset up to which the follower has acknowledged; undefined if it has not in this epoch, or is suspect. */
   followerEnd(node: NodeId): Offset | undefined
-  /** Leader only: consumers fetch from a follower, so `LogSpec.commitMayWait` does not apply until this epoch ends. */
+  /** Leader only. Called when consumers fetch from a follower; disables `LogSpec.commitMayWait` for the rest of this epoch. */
   sendCommitsPromptly(): void
   segments(): readonly SegmentInfo[]
   /** Closes the active segment soon, if it holds records. After a restart it may be open again. */
@@ -115,31 +116,31 @@ export interface ReplicatedLog {
   readonly snapshots: Snapshots
   readonly txnIndex: TxnIndexStore
   /**
-   * What must be known of the records below the local start can't be read here: the leader's snapshot is asked for until
-   * `onSnapshot`, and this replica does not lead meanwhile (law R5). False: there is no other replica.
+   * Reports that the state below the local start cannot be read here. The leader's snapshot is then requested until `onSnapshot`, and
+   * this replica does not lead meanwhile (law R5). Returns false if there is no other replica.
    */
   needSnapshot(): boolean
 
   /**
-   * Accepts one or more whole, validated v2 batches whose base offsets are relative to 0 and contiguous; stamps base offset
-   * and leader epoch in place and takes the bytes over. Synchronous: a later append comes after it in the log.
-   * `expectedEpoch`: rejected as `fenced-epoch` when this node leads in another epoch.
+   * Appends one or more complete, validated v2 batches whose base offsets are contiguous from 0. Stamps the base offset and leader
+   * epoch in place, and takes ownership of the bytes. Synchronous, so appends are ordered by call. Rejected as `fenced-epoch` if this
+   * node leads in an epoch other than `expectedEpoch`.
    */
   append(batches: Uint8Array, options?: { readonly expectedEpoch?: LeaderEpoch }): AppendResult
 
-  /** Resolves when the commit has reached `position` in this leadership, whoever appended it (a duplicate waits so). */
+  /** Resolves when the commit reaches `position` during this leadership, whoever appended it. A duplicate batch waits this way. */
   whenCommitted(position: Position): Promise<CommitOutcome>
   /**
-   * As `whenCommitted`, without the cost of a promise, for what every request does. `settle` is called at once, or while the log
-   * takes a step: it must neither throw nor touch a log. It gets `token` back, so that one callback can serve many appends.
+   * Like `whenCommitted`, but without allocating a promise, for the hot path. `settle` is called at once or during a Raft step, so it
+   * must neither throw nor touch a log. It receives `token`, so that one callback can serve many appends.
    */
   onceCommitted(position: Position, settle: OnCommit, token?: number): void
 
-  /** As `whenCommitted`, and so many of the voters hold it durably: min.insync.replicas may ask for more than a majority. */
+  /** Like `whenCommitted`, but also waits until this many voters have it durably, since min.insync.replicas may exceed a majority. */
   whenHeld(position: Position, voters: number): Promise<CommitOutcome>
   /**
-   * Resolves once a majority has confirmed this leadership in a round that began after the call (law R9), so that what is
-   * committed here is not stale; `unknown` when it could not be confirmed.
+   * Resolves once a majority has confirmed this leadership in a round that began after the call (law R9), so that the local committed
+   * state is not stale. The outcome is `unknown` if leadership could not be confirmed.
    */
   readBarrier(): Promise<CommitOutcome>
 
@@ -147,47 +148,50 @@ export interface ReplicatedLog {
   read(request: ReadRequest): StoredBytes | Promise<StoredBytes>
   seekTimestamp(timestampMs: number, below: Offset): Promise<Offset | undefined>
 
-  /** As StoredLog.rewriteSegments, of this replica alone; the caller bounds the range by the high watermark (law R10). */
+  /** Like StoredLog.rewriteSegments, on this replica only. The caller bounds the range by the high watermark (law R10). */
   rewriteSegments(range: SegmentRange): Promise<SegmentRewriter | undefined>
 
-  /** As StoredLog.tombstonesRemovedBelow. */
+  /** The offset below which compaction may have removed tombstones (see StoredLog.tombstonesRemovedBelow). */
   readonly tombstonesRemovedBelow: Offset
-  /** Compaction leaves tombstones from here on: another replica may need them soon, or could not be healed without them. */
+  /** Compaction must keep tombstones from this offset on, because another replica may need them to catch up or to be repaired. */
   readonly tombstonesKeptFrom: Offset
 
-  /** Leader only, at most the high watermark: deletes what lies below (law R10). Resolves when a majority holds it. */
+  /**
+   * Leader only. Deletes the records below `offset`, which is at most the high watermark (law R10). Resolves when a majority has done
+   * so.
+   */
   advanceLogStart(offset: Offset): Promise<CommitOutcome>
 
   /**
-   * This replica lets go of its own records below the offset, as many whole sealed segments as lie there: its local start moves, the
-   * log start stays. Only what is committed goes, once a snapshot stands for it (`beforeLogStart`). The caller knows that another
-   * place has all of the same records from this replica's log start to there, for good. Resolves to true when that is durable; false:
-   * nothing went, or not now.
+   * Deletes this replica's sealed segments that lie entirely below the offset. The local start advances, and the log start does not.
+   * Only committed records are deleted, once a snapshot covers them (`beforeLogStart`). The caller guarantees that the same records,
+   * from this replica's log start to the offset, are stored permanently elsewhere. Resolves to true when the deletion is durable, or
+   * to false if nothing was deleted.
    */
   release(to: Offset): Promise<boolean>
 
-  /** Returns the function that takes the observer off again. */
+  /** Adds an observer, and returns a function that removes it. */
   observe(observer: LogObserver): () => void
 }
 
-/** The replicated logs of this node, and what it knows of those of other nodes. */
+/** This node's replicated logs, and its view of the logs on other nodes. */
 export interface LogHost {
   readonly nodeId: NodeId
-  /** Identity of this node's data (law R6). */
+  /** The id of this node's data directory (law R6). */
   readonly directoryId: string
-  /** Of what may be in the data directory (`base/format-level.ts`). */
+  /** The feature level of the formats that the data directory may contain (`base/format-level.ts`). */
   readonly formatLevel: number
-  /** Reachable, as this node sees it; itself always. */
+  /** Whether this node can reach the given node. Always true for itself. */
   isUp(node: NodeId): boolean
-  /** Who leads the log, whether this node has a replica of it or not; undefined: nobody that is known. */
+  /** The log's leader, whether or not this node has a replica. Undefined if no leader is known. */
   leaderOf(id: LogId): Leader | undefined
-  /** Those of the replicas that are in sync with the leader (replica.lag.time.max.ms), as far as known here. */
+  /** Filters `replicas` to those in sync with the leader (replica.lag.time.max.ms), as far as this node knows. */
   inSync(id: LogId, replicas: readonly NodeId[]): readonly NodeId[]
-  /** Fit to take a leadership: up, its disk answers and has room (law R8). */
+  /** True if the node can take over a leadership: it is up, and its disk is responsive and not full (law R8). */
   isLeaderEligible(node: NodeId): boolean
-  /** Hands the log's leadership over, wherever it is; resolves when that is done or has failed, within some seconds. */
+  /** Transfers the log's leadership, whichever node has it. Resolves on success or failure, within a few seconds. */
   transferLeadership(id: LogId, to: NodeId): Promise<TransferOutcome>
-  /** How far the log's voters are, as its leader knows it; undefined: nobody is known to lead, or it does not answer. */
+  /** The voters' replication progress, as the leader sees it. Undefined if no leader is known or it does not respond. */
   describeQuorum(id: LogId): Promise<QuorumDescription | undefined>
   /** The learners of the whole cluster that are catching up, with one RPC to each live node. */
   describeCatchUps(): Promise<readonly CatchUp[]>
@@ -199,17 +203,17 @@ export interface LogHost {
   /** Whether this node has a replica of the log on its disk, open or not. */
   isStored(id: LogId): boolean
   /**
-   * Deletes an open replica that is no longer a voter, and leaves a tombstone (law R7). `epoch`: that of a recorded configuration
-   * without it; its log must not end in a later one. The replica stops before this returns.
+   * Deletes an open replica that is no longer a voter, and leaves a tombstone (law R7). `epoch` is that of a recorded configuration
+   * that excludes the replica; its log must not end in a later epoch. The replica stops before this returns.
    */
   remove(id: LogId, epoch: LeaderEpoch): Promise<void>
-  /** Drops this node's replica, or its tombstone, because the group is gone for good; waiting appends end as unknown. */
+  /** Drops this node's replica or its tombstone, because the group was permanently deleted. Pending appends end as unknown. */
   drop(id: LogId): Promise<void>
   /** True while appends are refused because this node's disk is full. */
   readonly storageFull: boolean
   /** True while the disk of another node is full. */
   readonly peerStorageFull: boolean
-  /** This node is about to stop, so it is no place for leaderships. */
+  /** True if this node is about to stop, and so must not receive leaderships. */
   readonly leaves: boolean
   close(): Promise<void>
 }
@@ -226,13 +230,13 @@ export interface LogSpec {
   /** Readable folder name, `<topic>-<partition>`. */
   readonly directory: string
   readonly config: { readonly segmentBytes: number; readonly segmentMs: number; readonly indexIntervalBytes: number }
-  /** The group's initial voters, the preferred leader first (law R7). A replica that they don't name begins as a learner. */
+  /** The group's initial voters, the preferred leader first (law R7). A replica that is not listed starts as a learner. */
   readonly voters: readonly Voter[]
-  /** The epoch of the last configuration that the controller has recorded: the floor of a replica that is created empty. */
+  /** The epoch of the last configuration that the controller has recorded. It is the minimum epoch of a replica that is created empty. */
   readonly recordedEpoch?: LeaderEpoch
-  /** Nobody waits for its followers to hear of a commit, so they may hear a tenth of a second later. */
+  /** If true, nothing waits for followers to learn of a commit, so that may be delayed by 100 ms, or up to 1 s with many groups. */
   readonly commitMayWait?: boolean
-  /** Of the metadata log only. */
+  /** Set only for the metadata log. */
   readonly clusterId?: string
 }
 

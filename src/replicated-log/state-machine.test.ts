@@ -1,4 +1,4 @@
-// The pattern decide → replicate → apply over the double: what is answered, what is forgotten, and what replay gives.
+// Tests decide → replicate → apply over the log double: which responses are sent, what is discarded, and what replay produces.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -69,7 +69,7 @@ test('a response waits for the commit, and later commands see pending changes', 
   assert.deepEqual([machine.state, applied], [{ words: ['a'], offset: 1 }, ['a']])
 })
 
-test('pending changes are forgotten with leadership, and come back only through the log', async () => {
+test('pending changes are discarded when leadership is lost, and return only through the log', async () => {
   const log = new ReplicatedLogDouble()
   log.autoCommit = false
   const { machine, time } = machineOver(log)
@@ -77,14 +77,14 @@ test('pending changes are forgotten with leadership, and come back only through 
   log.loseLeadership()
   assert.deepEqual(await lost, { kind: 'unknown', reason: 'leadership-lost' })
   assert.deepEqual(await machine.submit(add('x')), { kind: 'rejected', reason: 'not-leader' })
-  // The next leader kept it: now it counts, although its client never heard.
+  // The next leader kept the change, so it takes effect although its client never got a response.
   log.replicate(foreignBatch(['theirs'], 1, 3), asLeaderEpoch(3))
   log.commit()
   await time.settle()
   assert.deepEqual(machine.state.words, ['lost', 'theirs'])
 })
 
-test('truncated changes never count, and their offsets are taken by others', async () => {
+test('truncated changes are never applied, and their offsets are reused', async () => {
   const log = new ReplicatedLogDouble()
   log.autoCommit = false
   const { machine, time } = machineOver(log)
@@ -114,7 +114,7 @@ test('a new leader serves only after it applied through its own epoch start', as
   assert.deepEqual(await machine.submit(add('a')), { kind: 'done', response: 'known' })
 })
 
-test('a damaged range is waited for where other replicas can heal it; alone, it ends the process', async () => {
+test('a damaged range is retried if other replicas can repair it, and is fatal on a sole replica', async () => {
   for (const voters of [[1, 2, 3], [1]]) {
     const log = new ReplicatedLogDouble()
     log.voters = voters.map(asNodeId)
@@ -159,7 +159,7 @@ test('a read is answered only when leadership is confirmed', async () => {
   assert.deepEqual(await machine.submit(() => ({ changes: [], response: 1 })), log.barrier)
 })
 
-test('whatever the order of commits and elections, every answered command is in the replayed state', async () => {
+test('every acknowledged command is in the replayed state, whatever the order of commits and elections', async () => {
   const step = fc.oneof(
     { weight: 6, arbitrary: fc.record({ kind: fc.constant('add' as const), word: fc.nat(9) }) },
     { weight: 3, arbitrary: fc.record({ kind: fc.constant('commit' as const) }) },
@@ -194,7 +194,7 @@ test('whatever the order of commits and elections, every answered command is in 
   )
 })
 
-test('over the group of one voter, a restart replays what was answered', async () => {
+test('with a single voter, a restart replays all acknowledged commands', async () => {
   const store = new MemoryStore()
   const spec = {
     id: asLogId('words-0'),
@@ -219,7 +219,7 @@ test('over the group of one voter, a restart replays what was answered', async (
   assert.deepEqual(await second.submit(add('b')), { kind: 'done', response: 'known' })
 })
 
-test('what others append in between is applied in its place, before anything is answered', async () => {
+test('batches from other writers are applied in log order, before any response is sent', async () => {
   const log = new ReplicatedLogDouble()
   log.autoCommit = false
   const { machine, time } = machineOver(log)
@@ -270,7 +270,7 @@ async function addAll({ machine, time }: ReturnType<typeof keptMachine>, words: 
   }
 }
 
-test('a state with snapshots: the log starts at the older of two, and a start begins with the newest', async () => {
+test('the log start moves to the older of two snapshots, and a restart restores the newest', async () => {
   const log = new ReplicatedLogDouble()
   const first = keptMachine(log)
   await first.time.settle()
@@ -285,11 +285,11 @@ test('a state with snapshots: the log starts at the older of two, and a start be
   assert.deepEqual(second.machine.state, { words: 'abcdefg'.split(''), offset: 7 })
   await addAll(second, ['h', 'i'])
   await second.time.settle()
-  // The snapshot that it began with is the older one now; what was applied since is counted.
+  // The restored snapshot is now the older one, and the records applied since count towards the next.
   assert.equal(log.logStart, 6)
 })
 
-test('a damaged snapshot: the older one and the log give the same; without any, the state can not be had', async () => {
+test('a damaged snapshot falls back to the older one and the log, and without any the state cannot be rebuilt', async () => {
   const log = new ReplicatedLogDouble()
   const first = keptMachine(log)
   await first.time.settle()
@@ -314,7 +314,7 @@ test('a damaged snapshot: the older one and the log give the same; without any, 
   assert.equal(third.machine.serving, undefined)
 })
 
-test('before the log start moves, each replica has a snapshot of its own past it', async () => {
+test('each replica takes a snapshot that covers the new log start before the log start moves', async () => {
   const log = new ReplicatedLogDouble()
   const kept = keptMachine(log)
   await kept.time.settle()
@@ -327,7 +327,7 @@ test('before the log start moves, each replica has a snapshot of its own past it
   assert.equal(log.beforeLogStart(asOffset(2)), undefined)
 })
 
-test('what damage keeps from being applied is taken from a snapshot that comes, and the log start may move', async () => {
+test('a snapshot from the leader replaces a damaged range, and the log start can then advance', async () => {
   const log = new ReplicatedLogDouble()
   const first = keptMachine(log)
   await first.time.settle()

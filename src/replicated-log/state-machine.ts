@@ -1,9 +1,9 @@
-// The pattern that replicated state is built on: decide → replicate → apply. A command is decided against the state and
-// answers with changes and a response; the changes are appended as one batch; `apply` alone changes state, on every replica
-// alike; the response leaves after the commit. (Kafka's coordinators and controller follow the same pattern.)
+// The pattern behind all replicated state: decide → replicate → apply. A command is decided against the state, and yields changes and
+// a response. The changes are appended as one batch. Only `apply` changes the state, identically on every replica, and the response
+// is sent after the commit. Kafka's coordinators and controller follow the same pattern.
 //
-// States are immutable values. Commands are decided one after the other against the tip, which is the applied state plus the
-// changes that this epoch has pending; on losing leadership the tip is forgotten.
+// States are immutable values. Commands are decided one at a time against the tip, which is the applied state plus this epoch's
+// pending changes. The tip is discarded when leadership is lost.
 
 import type { Clock, Host, Timers } from '../env/env.ts'
 import { AppliedLog, type SnapshotHandlers } from './applied-log.ts'
@@ -17,41 +17,41 @@ import type { AppendRejection, CommitOutcome, ReplicatedLog } from './replicated
 export interface StateDefinition<State, Change> {
   readonly initial: State
   encode(change: Change): { readonly key: Uint8Array | null; readonly value: Uint8Array | null }
-  /** Throws on a record that this version can't read: state must not be built past it. */
+  /** Throws on a record that this version cannot read, because state must not be built past it. */
   decode(record: LogRecord): Change
-  /** The state after one batch; `next` is the offset after it. Pure. */
+  /** Returns the state after one batch. `next` is the offset after the batch. Must be pure. */
   apply(state: State, changes: readonly Change[], next: Offset): State
-  /** Absent: the log keeps everything. */
+  /** If absent, the log keeps all records. */
   readonly snapshots?: StateSnapshots<State>
 }
 
 export interface StateSnapshots<State> {
   readonly every: SnapshotInterval
   encode(state: State): Uint8Array
-  /** The state of which everything below `next` is. Throws on what this version can't read. */
+  /** Decodes the state that covers all records below `next`. Throws if this version cannot read the snapshot. */
   decode(snapshot: Uint8Array, next: Offset): State
 }
 
 export interface Decision<Change, Response> {
-  /** Empty: nothing is to be changed; the response still waits for what it was decided against. */
+  /** May be empty. The response then still waits for the pending changes on which it was based. */
   readonly changes: readonly Change[]
   readonly response: Response
 }
 
 export type CommandOutcome<Response> =
   | { readonly kind: 'done'; readonly response: Response }
-  /** Certainly not done. `loading`: this node leads but has not applied its log yet. */
+  /** The command definitely had no effect. `loading` means that this node leads but has not applied its log yet. */
   | { readonly kind: 'rejected'; readonly reason: AppendRejection | 'loading' }
-  /** May or may not take effect. */
+  /** The command may or may not take effect. */
   | Extract<CommitOutcome, { kind: 'unknown' }>
 
 export interface StateMachineOptions<State, Change> {
   readonly log: ReplicatedLog
   readonly definition: StateDefinition<State, Change>
   readonly env: { readonly clock: Clock; readonly timers: Timers; readonly host: Pick<Host, 'fatal'> }
-  /** After each applied batch, in order, synchronously. Must not throw. */
+  /** Called synchronously after each applied batch, in order. Must not throw. */
   readonly onApplied?: (before: State, after: State, changes: readonly Change[]) => void
-  /** A snapshot took the place of what was applied: at a start, or when this node had fallen behind. Must not throw. */
+  /** Called when a snapshot has replaced the applied state, at startup or after this node fell behind. Must not throw. */
   readonly onRestored?: (before: State, after: State) => void
   readonly onServing?: (epoch: LeaderEpoch) => void
   readonly onResigned?: () => void
@@ -108,7 +108,7 @@ export class ReplicatedStateMachine<State, Change> {
     this.#log.close()
   }
 
-  /** What is committed and applied on this node. */
+  /** The committed state that this node has applied. */
   get state(): State {
     return this.#applied
   }
@@ -118,8 +118,8 @@ export class ReplicatedStateMachine<State, Change> {
   }
 
   /**
-   * Decides at once, in the order of the calls; resolves when the decision is committed and applied. `decide` is pure but
-   * for the random ids it was given.
+   * Decides a command synchronously, in call order, and resolves when the decision is committed and applied. `decide` must be pure,
+   * apart from random ids that it was given.
    */
   async submit<Response>(
     decide: (state: State, nowMs: number) => Decision<Change, Response>,
@@ -131,7 +131,7 @@ export class ReplicatedStateMachine<State, Change> {
     return settled.kind === 'committed' ? { kind: 'done', response } : settled
   }
 
-  /** As `submit`, for what only reads: the answer is not staler than the call (law R9). */
+  /** Like `submit`, for a linearizable read: the result reflects everything committed before the call (law R9). */
   async read<Response>(answer: (state: State, nowMs: number) => Response): Promise<CommandOutcome<Response>> {
     if (this.#log.serving === undefined) return this.#notServing()
     const confirmed = await this.#log.log.readBarrier()
@@ -150,7 +150,7 @@ export class ReplicatedStateMachine<State, Change> {
     const records = changes.map((change) => ({ ...this.#definition.encode(change), timestampMs }))
     const batch = buildBatch(records)
     const before = this.#tip
-    // Moved before the append, which may tell of the commit at once; an append that is refused moves it back.
+    // Advance the tip first, because the append may signal the commit at once. A rejected append restores it.
     const end = this.#log.log.logEnd.offset + records.length
     this.#tip = this.#definition.apply(before, changes, asOffset(end))
     const result = this.#log.propose(changes, batch)
@@ -159,7 +159,7 @@ export class ReplicatedStateMachine<State, Change> {
     return result
   }
 
-  /** Waits for the pending changes that the decision saw, and that this node still leads. */
+  /** Waits for the pending changes that the decision saw to commit, then confirms that this node still leads. */
   async #confirm(): Promise<CommitOutcome> {
     const { log } = this.#log
     const pending = await log.whenCommitted(log.logEnd)

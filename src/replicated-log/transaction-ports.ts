@@ -1,6 +1,6 @@
-// The seam between the transaction coordinator (`src/transactions`) and the logs that take part in transactions (`src/partition`,
-// `src/groups`), which may not import each other. A partition joins a transaction before its first batch, and receives a marker at
-// the end.
+// The interfaces between the transaction coordinator (`src/transactions`) and the logs that take part in transactions
+// (`src/partition`, `src/groups`), which may not import each other. A partition joins a transaction before its first batch, and
+// receives a marker at the end.
 
 import type { ErrorCode } from '../protocol/error-codes.ts'
 
@@ -8,7 +8,7 @@ import type { ErrorCode } from '../protocol/error-codes.ts'
 export interface CoordinatorPosition {
   /** The leader epoch of the `__transaction_state` partition in which the coordinator acted. */
   readonly coordinatorEpoch: number
-  /** Of the id's latest record in that partition: the Ongoing record for a join, the Prepare record for a marker. */
+  /** The offset of the id's latest record in that partition: the Ongoing record for a join, the Prepare record for a marker. */
   readonly offset: number
 }
 
@@ -22,7 +22,7 @@ export interface TransactionJoin {
   readonly producerId: number
   readonly producerEpoch: number
   readonly topic: string
-  /** The zero UUID will do for an internal topic, which is never deleted. */
+  /** May be the zero UUID for an internal topic, which is never deleted. */
   readonly topicId: string
   readonly partition: number
   /** True for transaction version 1, whose clients add partitions themselves. False for version 2, where this call adds it. */
@@ -38,7 +38,7 @@ export type TransactionJoinResult =
    */
   | { readonly kind: 'refused'; readonly errorCode: ErrorCode }
 
-/** Works from any node. */
+/** Adds a partition to a transaction at its coordinator, or verifies that it was added. Usable from any node. */
 export interface TransactionJoinPort {
   /**
    * Resolves once the coordinator has committed or verified the join; never rejects. The calls of one event loop turn share one RPC
@@ -51,13 +51,13 @@ export interface TransactionMarker {
   readonly producerId: number
   readonly producerEpoch: number
   readonly committed: boolean
-  /** 2: `producerEpoch` was raised for this marker, so it must exceed the partition's, or equal it with nothing open. */
+  /** In version 2, `producerEpoch` was bumped for this marker, so it must exceed the partition's, or equal it if no transaction is open. */
   readonly transactionVersion: 1 | 2
   /** Its `coordinatorEpoch` goes into the control record. A marker below the producer's latest join is refused. */
   readonly position: CoordinatorPosition
   /**
-   * The partition's leader epoch as the coordinator knew it; in any other epoch the marker is refused. A leader knows only the joins
-   * of its own epoch, so it could not recognize a late marker from before.
+   * The partition's leader epoch as the coordinator knew it. The marker is rejected in any other epoch, because a leader knows only
+   * the joins of its own epoch and could not recognize a delayed marker from an earlier one.
    */
   readonly leaderEpoch: number
 }
@@ -73,20 +73,20 @@ export interface UnendedTransaction {
   readonly leaderEpoch: number
 }
 
-/** A partition, on its leader. None of the promises rejects. */
+/** The operations that the transaction coordinator performs on a partition's leader. None of the promises rejects. */
 export interface TransactionParticipant {
   /**
-   * Appends the marker, also where nothing is open, and resolves with NONE once it is committed. Final refusals, which say that the
-   * marker is obsolete: TRANSACTION_COORDINATOR_FENCED (older coordinator epoch, or below the join) and INVALID_PRODUCER_EPOCH.
-   * The coordinator retries after any other error.
+   * Appends the marker, even if no transaction is open, and resolves with NONE once it is committed. Two errors are final and mean
+   * that the marker is obsolete: TRANSACTION_COORDINATOR_FENCED (older coordinator epoch, or below the join) and
+   * INVALID_PRODUCER_EPOCH. The coordinator retries after any other error.
    */
   writeMarker(marker: TransactionMarker): Promise<ErrorCode>
   /** Empty unless this node leads the partition and its producer state is loaded. */
   unendedTransactions(): readonly UnendedTransaction[]
   /**
-   * Aborts exactly this transaction, which no coordinator holds, with a marker of the producer's present epoch and coordinator epoch.
-   * NONE once that is committed. INVALID_TXN_STATE, and nothing is written, unless the transaction is still exactly as it was listed:
-   * a version 1 producer may have begun its next transaction, in the same epoch, since.
+   * Aborts a hanging transaction that no coordinator knows, with a marker of the producer's current epoch and coordinator epoch.
+   * Resolves with NONE once that is committed. Writes nothing and returns INVALID_TXN_STATE if the transaction has changed since it
+   * was listed, because a version 1 producer may have begun its next transaction in the same epoch.
    */
   abortOrphan(transaction: UnendedTransaction): Promise<ErrorCode>
 }

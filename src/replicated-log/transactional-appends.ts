@@ -1,5 +1,5 @@
-// How a transaction's batches get into a partition: the join comes before the append. Produce and the group coordinator both take a
-// guard, ask the transaction coordinator (`TransactionJoinPort`), and hand guard and position to the append.
+// Appends transactional batches to a partition, which must join the transaction first. Produce and the group coordinator both take a
+// guard, call the transaction coordinator (`TransactionJoinPort`), and pass the guard and the position to the append.
 
 import type { LeaderEpoch, Offset } from '../base/brand.ts'
 import type { ErrorCode } from '../protocol/error-codes.ts'
@@ -11,7 +11,10 @@ export interface ProducerAtEpoch {
   readonly producerEpoch: number
 }
 
-/** The partition's state before the coordinator is asked. A leader change or the transaction's marker voids it. It holds no resource. */
+/**
+ * The partition's state before the coordinator is called. A leader change or the transaction's marker invalidates it. It needs no
+ * release.
+ */
 export interface JoinGuard extends ProducerAtEpoch {
   readonly leaderEpoch: LeaderEpoch
   readonly logEndOffset: Offset
@@ -23,8 +26,9 @@ export interface VerifiedJoin {
 }
 
 /**
- * Nothing was written. Final: INVALID_PRODUCER_EPOCH. Retriable: NOT_ENOUGH_REPLICAS (the join is missing or void, or the data directory
- * is below the feature level) and NOT_LEADER_OR_FOLLOWER (also while producer state is loading).
+ * A rejected transactional append; nothing was written. Final: INVALID_PRODUCER_EPOCH. Retriable: NOT_ENOUGH_REPLICAS (the join is
+ * missing or no longer valid, or the data directory is below the feature level) and NOT_LEADER_OR_FOLLOWER (also while producer state
+ * is loading).
  */
 export interface TransactionalRefusal {
   readonly kind: 'refused'
@@ -33,7 +37,7 @@ export interface TransactionalRefusal {
 }
 
 export interface TransactionalAppender {
-  /** Call it before the coordinator is asked. Undefined: no join is needed, or none would help, and the append decides at once. */
+  /** Call this before the coordinator. Returns undefined if no join is needed or none would help, so that the append can decide at once. */
   beginJoin(producer: ProducerAtEpoch): JoinGuard | undefined
   /** As `ReplicatedLog.append`, for one transactional batch of a coordinator, which has no sequence (base sequence -1). */
   appendForCoordinator(

@@ -1,7 +1,7 @@
-// Epoch starts on the wire: u32 count, then each as i32 epoch and i64 offset. From `Level.MEMBERSHIP` on, a list in which any start has a
-// configuration is sent in a message kind of its own, where each start goes on with
+// The wire format of epoch starts: u32 count, then each as i32 epoch and i64 offset. From `Level.MEMBERSHIP` on, a list in which any
+// start has a configuration is sent in a separate message kind, where each start is followed by
 //
-//   u8 0: no configuration | u8 1: that of the start before | u8 2: one set | u8 3: the outgoing and the incoming set
+//   u8 0: no configuration | u8 1: same as the previous start | u8 2: one set | u8 3: the outgoing and the incoming set
 //
 // A set is u8 count, then each voter as i32 node id and u16 + bytes directory id.
 

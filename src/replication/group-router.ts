@@ -38,7 +38,7 @@ export class GroupRouter {
     this.#unknown.opened(id)
   }
 
-  /** False: the frame is not addressed to a group. Throws ProtocolError. */
+  /** Returns false if the frame is not addressed to a group. Throws ProtocolError. */
   onFrame(from: NodeIdentity, kind: number, reader: Reader): boolean {
     switch (kind) {
       case FrameKind.GROUP:

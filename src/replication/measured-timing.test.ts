@@ -1,11 +1,11 @@
-// Elections take their time where disks are slow, and not otherwise.
+// Tests that election timeouts grow with disk latency, and only then.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { MeasuredTiming } from './measured-timing.ts'
 import { DEFAULT_TIMING } from './options.ts'
 
-test('a fast disk changes nothing; a slow one all that waits for votes', () => {
+test('a fast disk changes nothing, and a slow one extends every timeout that waits for votes', () => {
   let syncMs = 4
   const timing = new MeasuredTiming(DEFAULT_TIMING, () => syncMs)
   const { rankStepMs, retryMs, claimMs, quorumMs, deferMs, transferMs } = DEFAULT_TIMING

@@ -1,6 +1,6 @@
-// The times of elections, by what the node measures: a vote is a sync of a journal, so whoever waits less than that for votes never
-// gets any, and keeps others from being elected. On a machine whose disk or processors are overloaded elections take longer, and
-// end; elsewhere nothing changes.
+// Scales election timeouts with the node's measured sync latency. A vote needs a journal sync, so a candidate that waits less than
+// that never gets any votes and keeps others from being elected. On a machine with an overloaded disk or CPU, elections take longer
+// but still finish. Otherwise the configured timeouts apply.
 
 import type { RaftTiming } from '../raft/raft.ts'
 
@@ -8,13 +8,13 @@ export class MeasuredTiming implements RaftTiming {
   readonly #least: RaftTiming
   readonly #syncMs: () => number
 
-  /** `syncMs`: how long a sync takes at present, the wait for the processor included. */
+  /** `least` has the minimum timeouts. `syncMs` returns the current sync latency, including any wait for the CPU. */
   constructor(least: RaftTiming, syncMs: () => number) {
     this.#least = least
     this.#syncMs = syncMs
   }
 
-  /** The candidate's vote, a voter's, and what lies between. */
+  /** Allows for the candidate's sync, a voter's sync, and the messages between them. */
   get rankStepMs(): number {
     return Math.max(this.#least.rankStepMs, 2.5 * this.#syncMs())
   }

@@ -1,4 +1,4 @@
-// One node among scripted ones: what it makes of frames, of who lives and leads, of its disk, and when it wakes its groups.
+// Tests one node among scripted peers: frame handling, liveness and leadership claims, disk health, and the scheduling of its groups.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -18,7 +18,7 @@ import { voterSetOf } from '../peers/liveness/testing/voters.ts'
 const [one, two, three] = [asNodeId(1), asNodeId(2), asNodeId(3)]
 const term = asLeaderEpoch
 
-/** What a node says whose directory is empty. */
+/** The formation status of a node with an empty directory. */
 const EMPTY = Buffer.from(
   JSON.stringify({
     version: 1,
@@ -31,7 +31,7 @@ const EMPTY = Buffer.from(
   }),
 )
 
-/** Whether it has settled, and to what. */
+/** Exposes a promise's result or error as `value` once it has settled. */
 function follow<T>(promise: Promise<T>): { value: T | Error | undefined } {
   const followed: { value: T | Error | undefined } = { value: undefined }
   promise.then(
@@ -43,7 +43,7 @@ function follow<T>(promise: Promise<T>): { value: T | Error | undefined } {
 
 // Frames
 
-test('R6: a node with another directory is another replica: what it says of a group counts for nothing', async () => {
+test('R6: a node with another directory is a different replica, so its group messages are ignored', async () => {
   const cluster = await ScriptedCluster.start()
   const group = await cluster.open(GROUP, [2, 1, 3])
   const higher = { kind: 'higher-term', term: term(7) } as const
@@ -61,7 +61,7 @@ test('R6: a node with another directory is another replica: what it says of a gr
   assert.equal(group.raft.term, 7)
 })
 
-test('a group that is not here yet is asked for again once it is', async () => {
+test('a sender is deferred for a group that is not open yet, and notified once it is', async () => {
   const cluster = await ScriptedCluster.start()
   const append = { kind: 'append', term: term(1), prev: at(-1, 0), starts: [], batches: [] } as const
   const rest = { commit: at(-1, 0), logStart: asOffset(0), probe: true, round: 0 }
@@ -72,7 +72,7 @@ test('a group that is not here yet is asked for again once it is', async () => {
   await cluster.until(() => cluster.peer(2).frames.includes(FrameKind.GROUP_HERE))
 })
 
-test('who asked for a vote too early asks again as soon as the other has the group', async () => {
+test('a candidate that asked too early asks again as soon as the peer has the group', async () => {
   const cluster = await ScriptedCluster.start()
   for (const peer of cluster.peers) peer.obliging = false
   await cluster.open()
@@ -84,7 +84,7 @@ test('who asked for a vote too early asks again as soon as the other has the gro
   assert.ok(cluster.simulation.nowMs - sinceMs < 30)
 })
 
-test('a follower that did not have the group is sent what there is as soon as it has it', async () => {
+test('a follower that lacked the group is sent the log as soon as it has the group', async () => {
   const cluster = await ScriptedCluster.start()
   const group = await cluster.leading()
   const third = cluster.peer(3)
@@ -98,7 +98,7 @@ test('a follower that did not have the group is sent what there is as soon as it
   await cluster.until(() => third.count('append') > before, 50)
 })
 
-test('a node that is down is not up for a word of one of its groups: its leader steps down in time', async () => {
+test('a group message does not bring a down node up, so its leader steps down in time', async () => {
   const cluster = await ScriptedCluster.start()
   const group = await cluster.leading()
   cluster.peer(3).host.kill()
@@ -116,7 +116,7 @@ test('a group is durable once it is open', async () => {
   assert.ok(cluster.store.get(GROUP) !== undefined)
 })
 
-test('a peer that asked is told of a group when that is durable, not before', async () => {
+test('a waiting peer is notified of a group only once the group is durable', async () => {
   const cluster = await ScriptedCluster.start()
   cluster.peer(2).say(GROUP, { kind: 'pre-vote', term: term(1), end: at(-1, 0) })
   await cluster.pass(50)
@@ -127,7 +127,7 @@ test('a peer that asked is told of a group when that is durable, not before', as
   await cluster.until(() => cluster.peer(2).frames.includes(FrameKind.GROUP_HERE))
 })
 
-test('R6: a cluster is not formed by what a process said that is gone', async () => {
+test('R6: the status of a process that went down does not form a cluster', async () => {
   const cluster = await ScriptedCluster.start()
   const { node } = cluster
   let formed = 0
@@ -146,7 +146,7 @@ test('R6: a cluster is not formed by what a process said that is gone', async ()
   assert.equal(formed, 1)
 })
 
-test('R6: a lost directory that turns up again is turned away, once another has its place', async () => {
+test('R6: a lost directory that reappears is rejected once it has been replaced', async () => {
   const cluster = await ScriptedCluster.start()
   for (const peer of cluster.peers) peer.obliging = false
   const third = cluster.peer(3)
@@ -173,7 +173,7 @@ test('R6: a lost directory that turns up again is turned away, once another has 
   assert.deepEqual([cluster.node.cluster.isUp(three), group.raft.term], [true, 7])
 })
 
-test('R5: what may have been here before the journal was damaged is suspect, but not what has taken part since', async () => {
+test('R5: a replica that may predate journal damage is suspect, unless it has taken part since', async () => {
   const cluster = await ScriptedCluster.start()
   await cluster.leading()
   cluster.node.shut(GROUP)
@@ -184,9 +184,9 @@ test('R5: what may have been here before the journal was damaged is suspect, but
   assert.ok((await cluster.open(asLogId('group-2'))).raft.suspect)
 })
 
-// Who lives and leads
+// Liveness and leadership
 
-test('R8: what is led is claimed, and given up at once when the group is shut', async () => {
+test('R8: a leadership is claimed, and withdrawn at once when the group is shut', async () => {
   const cluster = await ScriptedCluster.start()
   const group = await cluster.leading()
   await cluster.until(() => cluster.peer(2).heard.includes(`claims ${group.raft.term}`))
@@ -194,7 +194,7 @@ test('R8: what is led is claimed, and given up at once when the group is shut', 
   await cluster.until(() => cluster.peer(2).heard.at(-1) === 'claims nothing', 90)
 })
 
-test('R8: who claims a group hears at once of a higher epoch; R9: no read is confirmed with who does not have the group', async () => {
+test('R8: a stale claim is told the higher epoch at once; R9: a peer without the group confirms no read', async () => {
   const cluster = await ScriptedCluster.start()
   const [second] = cluster.peers
   const group = await cluster.open(GROUP, [2, 1, 3])
@@ -214,7 +214,7 @@ test('R8: who claims a group hears at once of a higher epoch; R9: no read is con
   assert.equal(await confirm(), false)
 })
 
-test('R9: a leader that reaches nobody confirms nothing; a node by itself always does', async () => {
+test('R9: an isolated leader confirms no read, and a standalone node always does', async () => {
   const cluster = await ScriptedCluster.start()
   const group = await cluster.leading()
   assert.equal(await cluster.simulation.settle(group.confirm()), true)
@@ -226,7 +226,7 @@ test('R9: a leader that reaches nobody confirms nothing; a node by itself always
   assert.equal(await alone.simulation.settle(own.confirm()), true)
 })
 
-test('who leads: the highest epoch that anybody claims, never one below that of the own replica', async () => {
+test("leaderOf returns the highest claimed epoch, and never one below the local replica's", async () => {
   const cluster = await ScriptedCluster.start()
   const { node } = cluster
   const claims = async (id: number, epoch: number): Promise<void> => {
@@ -255,7 +255,7 @@ test('a leader names itself', async () => {
   assert.deepEqual(cluster.node.leaderOf(GROUP), { nodeId: 1, epoch: group.raft.term })
 })
 
-test('a process that is gone answers nothing any more, and what it said of laggards and of its disk is forgotten', async () => {
+test('calls to a dead process fail, and its reports of lagging followers and disk health are forgotten', async () => {
   const cluster = await ScriptedCluster.start()
   const { node } = cluster
   cluster.peer(2).liveness.claim(GROUP, term(1))
@@ -279,22 +279,22 @@ test('a process that is gone answers nothing any more, and what it said of lagga
   assert.ok(node.cluster.isLeaderEligible(two))
 })
 
-test('a call to a node that falls silent fails when that counts as gone', async () => {
+test('a call to a silent node fails when the node is declared down', async () => {
   const cluster = await ScriptedCluster.start()
   const call = follow(cluster.node.cluster.calls.call(two, 99, new Uint8Array(), 60_000))
   cluster.partition()
   await cluster.until(() => call.value instanceof CallError, 3_000)
 })
 
-test('a node that comes hears who lags', async () => {
+test('a node that comes up is sent the lagging followers', async () => {
   const cluster = await ScriptedCluster.start()
   await cluster.pass(100)
   assert.ok(cluster.peer(2).frames.includes(FrameKind.LAGGING))
 })
 
-// Its disk
+// Disk health
 
-test('R8: a node whose disk stalls hands over, and leads nothing new until it answers', async () => {
+test('R8: a node whose disk stalls transfers its leaderships, and takes no new ones until the disk responds', async () => {
   const cluster = await ScriptedCluster.start()
   const group = await cluster.leading()
   assert.ok(cluster.node.cluster.isLeaderEligible(one))
@@ -317,7 +317,7 @@ test('R8: a node that is about to stop does not campaign, with old groups or wit
   assert.equal(cluster.peer(2).count('pre-vote'), 0)
 })
 
-test('what others could take over is what a node leads and they have caught up with', async () => {
+test('the transferable groups are those that a node leads and a follower has caught up with', async () => {
   const cluster = await ScriptedCluster.start()
   await cluster.open(asLogId('group-1'), [1])
   await cluster.leading()
@@ -352,7 +352,7 @@ test('a leader that must be healed transfers its leadership', async () => {
   await cluster.until(() => cluster.peer(2).count('timeout-now') > 0, 2_500)
 })
 
-test('a damaged replica is healed from its leader', async () => {
+test('a damaged replica is repaired from its leader', async () => {
   const cluster = await ScriptedCluster.start()
   const group = await cluster.open(GROUP, [2, 1, 3])
   cluster.peer(2).epoch = term(1)
@@ -411,7 +411,7 @@ test('the data lane is flushed after a pump, so an append does not wait for anot
 
 // Time
 
-test('many groups begin their elections in turns, so that heartbeats come through', async () => {
+test('many groups stagger their elections, so that heartbeats get through', async () => {
   const cluster = await ScriptedCluster.start()
   for (const peer of cluster.peers) peer.obliging = false
   cluster.partition()
@@ -432,7 +432,7 @@ test('many groups begin their elections in turns, so that heartbeats come throug
   assert.ok(times.filter((atMs) => atMs < times[0]! + 8).length <= 64)
 })
 
-test('a node whose groups rest wakes for nothing', async () => {
+test('a node whose groups are idle runs no group timers', async () => {
   const cluster = await ScriptedCluster.start(1)
   await cluster.leading()
   await cluster.pass(5_000)
@@ -441,7 +441,7 @@ test('a node whose groups rest wakes for nothing', async () => {
   assert.ok(cluster.simulation.events - events < 100)
 })
 
-test('a node that has ended takes part in nothing, and ends once', async () => {
+test('a closed node takes part in nothing, and closing is idempotent', async () => {
   const cluster = await ScriptedCluster.start()
   const group = await cluster.leading()
   const closed = cluster.node.close()
@@ -453,7 +453,7 @@ test('a node that has ended takes part in nothing, and ends once', async () => {
   await assert.rejects(() => cluster.opening(), /closed node/)
 })
 
-test('it knows what formats its own build reads, and takes none for granted of a node that has not said so', async () => {
+test('a node knows its own feature levels, and assumes none for a peer that has not reported them', async () => {
   const { node } = await ScriptedCluster.start()
   const { max } = KNOWN_LEVELS
   const known = [

@@ -1,5 +1,5 @@
-// Groups over the real storage and the real transport in the simulated world: what was committed survives kills, power cuts
-// and damage of a minority, and replicas that were away catch up.
+// Tests groups over the real storage and transport in simulation. Committed records survive kills, power failures and damage to a
+// minority, and replicas that were down catch up.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -43,7 +43,7 @@ for (const seed of SEEDS) {
   })
 }
 
-test('all lose their power at once and come back with everything that was committed', async () => {
+test('all nodes lose power at once and recover every committed record', async () => {
   const { group } = await started(4)
   for (const text of names(20)) await group.commit(text)
   for (const member of group.members) member.powerCut()
@@ -52,7 +52,7 @@ test('all lose their power at once and come back with everything that was commit
   await group.allHold([...names(20), 'after'])
 })
 
-test('a follower that was away catches up from the disk of the leader', async () => {
+test("a follower that was down catches up from the leader's disk", async () => {
   const { group } = await started(5)
   await group.commit('first')
   const leader = await group.leader()
@@ -63,7 +63,7 @@ test('a follower that was away catches up from the disk of the leader', async ()
   await group.allHold(['first', ...names(60)])
 })
 
-test('a follower that retention passed by begins anew at the log start', async () => {
+test('a follower that retention has overtaken restarts at the log start', async () => {
   const { group, simulation } = await started(6)
   await group.commit('first')
   const leader = await group.leader()
@@ -77,7 +77,7 @@ test('a follower that retention passed by begins anew at the log start', async (
   assert.equal(away.group!.stored.logStart, 30)
 })
 
-test('a minority neither elects nor commits, and what it took is cut off when it is back', async () => {
+test('a minority neither elects nor commits, and its appends are truncated when it reconnects', async () => {
   const { group } = await started(7)
   await group.commit('first')
   const leader = await group.leader()
@@ -95,10 +95,10 @@ test('a minority neither elects nor commits, and what it took is cut off when it
 
 test('damaged bytes are fetched from the leader again, and a damaged leader hands over', async () => {
   const { group, simulation } = await started(8)
-  // So large that they go straight to their segment.
+  // The batches are large enough to be written directly to their segment.
   for (const text of names(6)) await group.commit(text, 80_000)
   await group.allHold(names(6))
-  // A bit that is flipped in a file which does not count yet is no damage.
+  // A bit flipped in a segment file before its data is durable would not count as damage.
   await group.until('durable', () => group.members.every((one) => one.group!.stored.durable.offset === 6))
   const leader = await group.leader()
   const follower = group.members.find((member) => member !== leader)!
@@ -127,7 +127,7 @@ test('damaged bytes are fetched from the leader again, and a damaged leader hand
   await group.allHold([...names(6), `after${follower.nodeId}`, `after${leader.nodeId}`])
 })
 
-test('a follower that ends where the leader has no tombstones any more begins anew', async () => {
+test('a follower resets its log if it ends where the leader has removed tombstones', async () => {
   const { group, simulation } = await started(9)
   const all = names(9)
   for (const text of all.slice(0, 2)) await group.commit(text, 80_000)
@@ -149,7 +149,7 @@ test('a follower that ends where the leader has no tombstones any more begins an
   await group.allHold(all)
 })
 
-test('a damaged range that lacks removed tombstones is not patched: the replica begins anew, as a suspect', async () => {
+test('a damaged range whose tombstones were removed is not repaired, so the replica resets as a suspect', async () => {
   for (const removedBy of ['leader', 'follower'] as const) {
     const { group, simulation } = await started(10)
     for (const text of names(8)) await group.commit(text, 80_000)
@@ -162,10 +162,10 @@ test('a damaged range that lacks removed tombstones is not patched: the replica 
     await group.restart(follower)
     await group.leader()
     const { stored } = follower.group!
-    // It may have begun anew, and forgotten the damage, before the read ends.
+    // The replica may reset its log, and forget the damage, before the read ends.
     let wasDamaged = stored.damage !== undefined
     stored.onDamage(() => (wasDamaged = true))
-    // It gives what lies before the damage, or fails.
+    // The read returns the records before the damage, or fails.
     const read = async (): Promise<void> => {
       try {
         await stored.read({ from: asOffset(0), below: asOffset(6), maxBytes: 1 << 20 })

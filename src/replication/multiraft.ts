@@ -31,7 +31,7 @@ export interface GroupSpec {
   readonly commitMayWait?: boolean
 }
 
-/** Largest frame: a message of one huge batch and its head. */
+/** The largest frame: a message with one batch of the maximum size, plus headers. */
 const FRAME_BYTES_MAX = BATCH_BYTES_MAX + (8 << 20)
 
 export class MultiRaft {
@@ -93,12 +93,12 @@ export class MultiRaft {
     })
   }
 
-  /** A node by itself: every group has one voter, nothing listens. */
+  /** Creates a standalone node. Every group has one voter, and there is no Raft listener. */
   static alone(options: AloneOptions): MultiRaft {
     return new MultiRaft(options, [])
   }
 
-  /** Listens on the Raft port when it resolves. Fails with NetError or TransportConfigError. */
+  /** Resolves once the Raft port is listening. Fails with NetError or TransportConfigError. */
   static async open(options: MultiRaftOptions): Promise<MultiRaft> {
     const { env, timing, cluster } = options
     const peers = cluster.peers.map((peer) => peer.nodeId)
@@ -146,31 +146,32 @@ export class MultiRaft {
     return this.#groups.values()
   }
 
-  /** What the stored replica was created with; undefined: there is none, or it is of a node by itself. */
+  /** The initial configuration of the stored replica. Undefined if there is no replica, or it is a standalone one without a descriptor. */
   descriptorOf(id: LogId): RaftConfiguration | undefined {
     const stored = this.store.get(id)
     return stored === undefined ? undefined : decodeDescriptor(stored.descriptor)
   }
 
   /**
-   * Creates (durably) or opens this node's replica; it takes part once it is returned. Its initial voters are those of its creation
-   * record (law R7), whatever the spec says. A replica that they don't name begins as a learner. Fails with StoreError `storage-full`.
+   * Opens this node's replica, creating it durably if necessary. It is running when returned. Its initial voters are those of its
+   * creation record (law R7), whatever the spec says, and a replica that is not among them starts as a learner. Fails with StoreError
+   * `storage-full`.
    */
   async open(spec: GroupSpec, listenerOf: (group: RaftGroup) => GroupListener): Promise<RaftGroup> {
     const { id, config, commitMayWait = false } = spec
-    // The metadata has proven the level, and the directory may not have followed yet.
+    // A recorded epoch proves that the cluster has this feature level, but the directory may not have been raised yet.
     if (spec.recordedEpoch !== undefined && this.store.level < Level.MEMBERSHIP) {
       await this.store.raiseLevel(Level.MEMBERSHIP)
     }
     assert(!this.#closed, () => `open ${id} on a closed node`)
     assert(!this.#groups.has(id), () => `${id} is open already`)
     const stored = this.store.get(id) ?? this.#create(spec)
-    // Law R5: it may have been here before the journal was damaged. Where it took part since, its term is above 0.
+    // Law R5: the replica may have existed before the journal was damaged. If it has taken part since, its term is above 0.
     const { term, suspect } = stored.hardState
     if (this.store.suspect && term === 0 && !suspect) {
       stored.saveHardState({ term, votedFor: undefined, suspect: true })
     }
-    // Law R2: the core takes the hard state that it opens with as durable, and that of a tombstone is not yet.
+    // Law R2: the Raft core assumes that its initial hard state is durable, which one restored from a tombstone is not yet.
     if (stored.durableHardState.term < term) {
       await stored.settled()
       assert(!this.#closed, () => `${id} opened while its node closed`)
@@ -193,7 +194,10 @@ export class MultiRaft {
     return group
   }
 
-  /** Law R7: an earlier replica may have been removed from this directory, and its tombstone lost. */
+  /**
+   * Creates the replica with a tombstone's floor, because an earlier replica may have been removed here and its tombstone lost (law
+   * R7).
+   */
   #create({ id, directory, config, descriptor, recordedEpoch: epoch }: GroupSpec): StoredLog {
     const tombstone =
       epoch === undefined ? undefined : { ...tombstoneOf({ self: this.nodeId, epoch }), suspect: this.store.suspect }
@@ -201,7 +205,7 @@ export class MultiRaft {
     return this.store.create(id, { directory, config, descriptor: encoded, tombstone })
   }
 
-  /** Stops taking part; the stored replica stays. */
+  /** Closes the group, but keeps the stored replica. */
   shut(id: LogId): void {
     const group = this.#groups.get(id)
     if (group === undefined) return
@@ -211,7 +215,7 @@ export class MultiRaft {
     this.services.forget(group)
   }
 
-  /** From its own replica, or from what the nodes say that they lead; the highest epoch counts. */
+  /** The group's leader, from the local replica or the peers' leadership claims. The highest epoch wins. */
   leaderOf(id: LogId): { readonly nodeId: NodeId; readonly epoch: LeaderEpoch } | undefined {
     const raft = this.#groups.get(id)?.raft
     let best: { readonly nodeId: NodeId; readonly epoch: LeaderEpoch } | undefined
@@ -224,10 +228,10 @@ export class MultiRaft {
     return best !== undefined && raft !== undefined && best.epoch < raft.term ? undefined : best
   }
 
-  /** Before a stop: others take over what this node leads, as far as they can within the time. */
+  /** Controlled shutdown: transfers this node's leaderships to other nodes, as far as possible within the time limit. */
   async leave(withinMs: number): Promise<void> {
     this.cluster.leave()
-    // Where all are being stopped, nobody takes anything.
+    // If all live peers are stopping too, none would accept a leadership.
     const { peers, stopOrder } = this.cluster
     if (peers.every((peer) => !this.cluster.isUp(peer) || stopOrder.isTold(peer))) return
     await this.transfers.handOver({ withinMs })

@@ -1,4 +1,4 @@
-// Which nodes are good places for a new replica.
+// Tests which nodes are eligible for a new replica.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -6,7 +6,7 @@ import { asNodeId } from '../base/brand.ts'
 import { Simulation } from '../env/sim/simulation.ts'
 import { SimGroup } from './testing/sim-members.ts'
 
-test('R5: a new replica goes to nodes that are up and whole, as they say themselves', async () => {
+test('R5: a new replica goes to nodes that are up and report themselves intact', async () => {
   const group = new SimGroup(new Simulation(1), 3)
   await group.start()
   const [one, two, three] = group.members

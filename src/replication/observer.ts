@@ -1,4 +1,4 @@
-// How a program that embeds nodes watches their replicas from inside: the simulation checks the invariants of consensus with it.
+// Lets a program that embeds nodes observe their replicas. The simulation uses it to check Raft's invariants.
 
 import type { NodeId } from '../base/brand.ts'
 import type { RaftGroup } from './group/group.ts'
@@ -6,11 +6,11 @@ import type { GroupMessage } from './group/group-codec.ts'
 
 /** Called synchronously; must only read, and must not throw. */
 export interface GroupObserver {
-  /** The replica has opened, or has taken a step: anything of it may have changed. */
+  /** Called after the replica has opened or taken a Raft step, so any of its state may have changed. */
   stepped(group: ObservedGroup): void
-  /** A message of the replica's is about to leave: what it promises must be durable (law R2). */
+  /** Called before the replica sends a message. Whatever the message promises must already be durable (law R2). */
   sent?(group: ObservedGroup, to: NodeId, message: GroupMessage['message']): void
-  /** The replica takes part no longer: its node ends, or its topic is gone. */
+  /** Called when the replica closes, because its node stops or its topic was deleted. */
   closed(group: ObservedGroup): void
 }
 

@@ -1,4 +1,4 @@
-// What a node's replication is given, and its times.
+// The options and default timeouts of a node's replication layer.
 
 import type { NodeId } from '../base/brand.ts'
 import type { LevelRange } from '../base/format-level.ts'
@@ -16,7 +16,7 @@ export interface AloneOptions {
   readonly store: Store
   readonly timing: MultiRaftTiming
   readonly observer?: GroupObserver
-  /** Absent: those that this build knows; others in tests. */
+  /** The supported feature levels. Defaults to those of this build; tests override it. */
   readonly levels?: LevelRange
 }
 
@@ -24,7 +24,7 @@ export interface MultiRaftOptions extends AloneOptions {
   readonly env: Env
   readonly cluster: {
     readonly listen: { readonly host: string; readonly port: number }
-    /** The others. */
+    /** The other nodes. */
     readonly peers: readonly PeerAddress[]
     readonly secret?: Uint8Array
     /** See TransportOptions. */

@@ -25,7 +25,7 @@ import type { AloneOptions } from './options.ts'
 import { RemoteStarts } from './catch-up/remote-starts.ts'
 import { Wakeups } from './wakeups.ts'
 
-/** Snapshots that are sent at a time: to whichever nodes, of whichever groups. */
+/** The most snapshots that this node sends concurrently, across all peers and groups. */
 const INSTALLS_MAX = 2
 
 export interface ReplicaServicesOptions extends Pick<AloneOptions, 'env' | 'store' | 'timing' | 'observer'> {
@@ -86,7 +86,7 @@ export class ReplicaServices implements GroupNode {
     return !voters.hasQuorum((node) => node === this.nodeId || (this.isUp(node) && !full.has(node)))
   }
 
-  /** A node may run an older build again for a while, also once the cluster's level is above that. */
+  /** Checks the peer's actual build, because a node may run an older build again even after the cluster's feature level was raised. */
   knowsLevel(node: NodeId, level: number): boolean {
     const build = this.cluster.buildOf(node)
     return build !== undefined && isKnown(build.levels, level)
@@ -107,7 +107,7 @@ export class ReplicaServices implements GroupNode {
   }
 
   markDirty(group: RaftGroup): void {
-    // A node by itself has nobody to send to.
+    // A standalone node has no peers to send to.
     if (this.cluster.liveness !== undefined) this.#wakeups.markDirty(group)
   }
 
@@ -150,7 +150,7 @@ export class ReplicaServices implements GroupNode {
     this.store
       .raiseLevel(level)
       .catch((error: unknown) => {
-        // On a full disk the leader's next attempt leads here again.
+        // A full disk is not fatal, because the leader's next attempt triggers a retry.
         if (!this.#closed && !isDiskError(error, 'ENOSPC')) this.failed('the feature level', error)
       })
       .finally(() => (this.#isRaisingLevel = false))
@@ -160,7 +160,7 @@ export class ReplicaServices implements GroupNode {
     return this.#host.fatal(`${what} failed`, error)
   }
 
-  /** The group was closed. */
+  /** Called after the group was closed. */
   forget(group: RaftGroup): void {
     this.#wakeups.shut(group)
     this.termChanged(group.id)

@@ -1,4 +1,4 @@
-// What a node tells of its followers.
+// Tests a node's metrics about its followers.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -10,7 +10,7 @@ import { LoneGroup } from './testing/lone-group.ts'
 const LAG = 'chronik_follower_lag_records'
 const SUSPECT = 'chronik_suspect_replicas'
 
-/** All of a family, as somebody reads it who looks at what it yields; `undefined`: others have their turn. */
+/** Reads all series of a metric family. An `undefined` entry marks a point where the reader yields to the event loop. */
 function read(name: string, groups: readonly RaftGroup[]): (Series | undefined)[] {
   const metrics = new Metrics()
   declareReplicationMetrics(metrics, { groups: () => groups, services: { throttle: { sentBytes: 0 } } })
@@ -33,7 +33,7 @@ test('a follower lags by what it has not acknowledged, over all groups that this
   ])
 })
 
-test('one that has said nothing in this epoch may hold all that came before it', () => {
+test('a follower that has not acknowledged in this epoch is assumed to have all earlier epochs', () => {
   const led = new LoneGroup({ up: [2] }).established()
   led.write()
   assert.deepEqual(read(LAG, [led.group]), [
@@ -47,7 +47,7 @@ test('suspect replicas are counted', () => {
   assert.deepEqual(read(SUSPECT, [suspect.group, whole.group, suspect.group]), [{ labels: [], value: 2 }])
 })
 
-test('of many groups no more than 500 are looked at before others have their turn', () => {
+test('at most 500 groups are examined before yielding to the event loop', () => {
   const { group } = new LoneGroup()
   for (const name of [LAG, SUSPECT]) {
     for (const [count, pauses] of [

@@ -1,4 +1,4 @@
-// What a node tells of its followers, read from the groups that it leads.
+// Replication metrics: catch-up bytes, follower lag in the groups that this node leads, and suspect replicas.
 
 import type { NodeId } from '../base/brand.ts'
 import type { Metrics, Pause } from '../base/metrics/registry.ts'
@@ -7,7 +7,7 @@ import { NOTHING } from '../raft/durability.ts'
 import type { RaftGroup } from './group/group.ts'
 import type { MultiRaft } from './multiraft.ts'
 
-/** That are looked at before others have their turn. */
+/** The number of groups examined before yielding to the event loop. */
 const GROUPS_PER_TURN = 500
 
 export function declareReplicationMetrics(
@@ -56,12 +56,12 @@ export function declareReplicationMetrics(
   )
 }
 
-/** Nobody follows a node that does not lead. */
+/** Adds each follower's lag in this group to its node's total. Adds nothing unless this replica leads. */
 function addLags({ raft, stored }: RaftGroup, lags: Map<NodeId, number>): void {
-  // Whoever has said nothing in this epoch may hold all that came before it.
+  // A follower that has not acknowledged in this epoch is assumed to have all earlier records.
   const epochStart = stored.epochs.entries.at(-1)?.start ?? 0
   for (const [nodeId, { match }] of raft.followers) {
-    // A new replica is expected to lag.
+    // Skip learners, which are expected to lag.
     if (!raft.voters.has(nodeId)) continue
     const lag = raft.end.offset - (comparePositions(match, NOTHING) > 0 ? match.offset : epochStart)
     lags.set(nodeId, (lags.get(nodeId) ?? 0) + lag)

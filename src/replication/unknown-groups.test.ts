@@ -1,4 +1,4 @@
-// What a node says to those who speak of groups that it does not have yet.
+// Tests how a node responds to messages for groups that it does not have yet.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -30,7 +30,7 @@ class Told {
   }
 }
 
-test('a leader is told to wait, and again once the group is here; each once, however often it asked', () => {
+test('a leader is deferred, and is notified once when the group opens, however often it asked', () => {
   const told = new Told()
   told.groups.onMessage(two, A, { kind: 'append', term })
   told.groups.onMessage(two, A, { kind: 'install', term })
@@ -45,7 +45,7 @@ test('a leader is told to wait, and again once the group is here; each once, how
   assert.deepEqual(told.take(), [])
 })
 
-test('other messages are none of a group that is not here', () => {
+test('other messages for an unknown group are ignored', () => {
   const told = new Told()
   told.groups.onMessage(two, A, { kind: 'vote', term })
   told.groups.onMessage(two, A, { kind: 'ack', term })
@@ -53,7 +53,7 @@ test('other messages are none of a group that is not here', () => {
   assert.deepEqual(told.take(), [])
 })
 
-test('of many thousands of groups the oldest are forgotten, and each leader is told to wait', () => {
+test('the oldest of many thousands of unknown groups are forgotten, but every leader is still deferred', () => {
   const told = new Told()
   for (let i = 0; i <= 20_000; i++) told.groups.onMessage(two, asLogId(`g${i}`), { kind: 'append', term })
   assert.equal(told.take().length, 20_001)

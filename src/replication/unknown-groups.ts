@@ -1,5 +1,5 @@
-// Groups that peers spoke of before they were created here. A sender is told to wait, and told again once the group is here, so
-// that it need not try in between.
+// Tracks groups for which peers sent messages before they were created here. The sender is told to wait and is notified once the
+// group is open, so that it need not retry in between.
 
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import { Writer } from '../protocol/writer.ts'
@@ -10,20 +10,20 @@ const WANTED_MAX = 20_000
 
 export class UnknownGroups {
   readonly #send: (to: NodeId, frame: readonly Uint8Array[]) => void
-  /** Who asked for a group that is not here. */
+  /** The peers that are waiting for each unknown group. */
   readonly #wanted = new Map<LogId, Set<NodeId>>()
 
   constructor(send: (to: NodeId, frame: readonly Uint8Array[]) => void) {
     this.#send = send
   }
 
-  /** A message of a group that is not here. */
+  /** Handles a message for a group that is not open here. */
   onMessage(from: NodeId, group: LogId, message: { kind: string; term: LeaderEpoch }): void {
     const { kind, term } = message
     if (kind !== 'append' && kind !== 'install' && kind !== 'pre-vote') return
     let wanting = this.#wanted.get(group)
     if (wanting === undefined) {
-      // Many were deleted, and never come: the oldest makes room.
+      // Evict the oldest entry, because groups that were deleted never open.
       const [oldest] = this.#wanted.keys()
       if (this.#wanted.size >= WANTED_MAX && oldest !== undefined) this.#wanted.delete(oldest)
       wanting = new Set()
@@ -35,7 +35,7 @@ export class UnknownGroups {
     this.#send(from, frame)
   }
 
-  /** It is here now. */
+  /** Notifies the waiting peers that the group is open. */
   opened(group: LogId): void {
     const wanting = this.#wanted.get(group)
     this.#wanted.delete(group)

@@ -1,4 +1,4 @@
-// When groups get their turn.
+// Tests the scheduling of a node's groups.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -31,7 +31,7 @@ class Group {
   }
 }
 
-test('of many whose time has come, those go first whose turn was first, some in each tick', async () => {
+test('overdue groups are woken in deadline order, a limited number per tick', async () => {
   const time = new FakeClock()
   const wakeups = new Wakeups({ clock: time, timers: time })
   const trace: string[] = []
@@ -51,7 +51,7 @@ test('of many whose time has come, those go first whose turn was first, some in 
   assert.equal(time.timerCount, 0, 'nobody waits for anything')
 })
 
-test('nobody is woken before its time', async () => {
+test('no group is woken before its deadline', async () => {
   const time = new FakeClock()
   const wakeups = new Wakeups({ clock: time, timers: time })
   const trace: string[] = []
@@ -66,7 +66,7 @@ test('nobody is woken before its time', async () => {
   assert.deepEqual(woken, [[], ['15'], ['25'], [], ['45']])
 })
 
-test('who has something to send does so once a turn, unless it was shut', async () => {
+test('a dirty group is pumped once per turn, unless it was shut', async () => {
   const time = new FakeClock()
   const wakeups = new Wakeups({ clock: time, timers: time })
   const trace: string[] = []
@@ -93,19 +93,19 @@ test('the frames of a turn are flushed once, after all groups were pumped', asyn
   assert.deepEqual(trace, ['pump a', 'pump b', 'flush'])
 })
 
-test('thousands that wait go in the order of their deadlines', async () => {
+test('thousands of waiting groups are woken in deadline order', async () => {
   const time = new FakeClock()
   const wakeups = new Wakeups({ clock: time, timers: time })
   const trace: string[] = []
   const now = time.monotonicMs()
-  // 7 and 2,000 have no common divisor: every deadline once, in no order.
+  // 7 and 2,000 are coprime, so every deadline occurs once, in scrambled order.
   const deadlines = Array.from({ length: 2_000 }, (_, i) => now - ((i * 7) % 2_000))
   for (const ms of deadlines) wakeups.deadlineMoved(new Group(String(ms), ms, trace))
   await time.advance(400)
   assert.deepEqual(trace, deadlines.toSorted((a, b) => a - b).map(String))
 })
 
-test('commits that wait are told together within a tenth of a second, but not of a group that is shut', async () => {
+test('delayed commits are sent together within 100 ms, except for a group that was shut', async () => {
   const time = new FakeClock()
   const wakeups = new Wakeups({ clock: time, timers: time })
   const trace: string[] = []

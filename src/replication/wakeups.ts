@@ -1,16 +1,16 @@
-// When the groups of a node get their turn: those that have something to send are pumped once a turn of the event loop, those
-// whose deadline has come are woken, a bounded number at a time.
+// Schedules the work of a node's groups. Groups with something to send are pumped once per event loop turn, and groups whose deadline
+// has passed are ticked, a bounded number at a time.
 
 import type { Clock, Timer, Timers } from '../env/env.ts'
 import type { RaftGroup } from './group/group.ts'
 
-/** How often groups with a deadline are looked at. */
+/** How often the groups' deadlines are checked. */
 const TICK_MS = 10
-/** Groups that may begin an election in one tick: thousands at once would drown the heartbeats. */
+/** The most groups that may start an election in one tick. Thousands at once would starve the heartbeats. */
 const WOKEN_PER_TICK_MAX = 64
 
 /**
- * A commit that may wait travels with its group's next records. It gets a message of its own once the group has appended nothing between
+ * A commit that may wait travels with its group's next records. It gets its own message once the group has appended nothing between
  * two sweeps. The interval grows with the number of waiting groups, because each of them then appends more rarely.
  */
 const SWEEP_MS_PER_GROUP = 4
@@ -31,7 +31,7 @@ export class Wakeups {
   readonly #onPumped: (() => void) | undefined
   #dirty = new Set<Group>()
   readonly #restless = new Set<Group>()
-  /** The groups whose commit waits, with their log end offset at the last sweep. */
+  /** The groups with a delayed commit, with their log end offset at the last sweep. */
   readonly #untold = new Map<Group, number | undefined>()
   #telling: Timer | undefined
   #pumping: Timer | undefined
@@ -42,7 +42,7 @@ export class Wakeups {
     this.#onPumped = onPumped
   }
 
-  /** `pump` it at the end of this turn. */
+  /** Schedules the group's `pump` for the end of this event loop turn. */
   markDirty(group: Group): void {
     this.#dirty.add(group)
     this.#pumping ??= this.#env.timers.soon(this.#pump)
@@ -56,7 +56,7 @@ export class Wakeups {
     this.#onPumped?.()
   }
 
-  /** Its `tellCommit` is called once it has gone quiet. */
+  /** Schedules the group's `tellCommit` for when it has stopped appending. */
   commitWaits(group: Group): void {
     if (this.#untold.has(group)) return
     this.#untold.set(group, undefined)
@@ -82,7 +82,7 @@ export class Wakeups {
     if (this.#untold.size > 0) this.#sweepLater()
   }
 
-  /** `tick` it when its deadline has come. */
+  /** Schedules the group's `tick` for its new deadline. */
   deadlineMoved(group: Group): void {
     this.#restless.add(group)
     this.#tickSoon()
@@ -107,7 +107,7 @@ export class Wakeups {
   #tick(): void {
     this.#ticking = undefined
     const now = this.#env.clock.monotonicMs()
-    // Those whose turn was first: where many wait, each voter then begins with the groups that it is to lead.
+    // Take the earliest deadlines first, so that under load each voter starts with the groups that it is meant to lead.
     const first: Due[] = []
     for (const group of this.#restless) {
       const { deadlineMs } = group
@@ -119,7 +119,7 @@ export class Wakeups {
   }
 }
 
-/** Keeps the earliest, in order. To sort all of them in each tick would take longer than the tick where thousands wait. */
+/** Inserts into a bounded, sorted list of the earliest deadlines. Sorting thousands of groups would take longer than a tick. */
 function takeIn(first: Due[], due: Due): void {
   let at = first.length
   while (at > 0 && first[at - 1]!.deadlineMs > due.deadlineMs) at--

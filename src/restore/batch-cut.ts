@@ -4,27 +4,27 @@ import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { baseOffsetAt, nextOffsetAt, wholeBatchBytesAt } from '../records/batch-header.ts'
 import { FILLER_OFFSETS_MAX, fillerBatch, isFillerAt } from '../records/filler.ts'
 
-/** Fillers that are made at once, where a log began far above 0. */
+/** The most filler batches created at once, which matters for a log that starts far above offset 0. */
 const FILLERS_MAX = 4096
 
 export interface ReadPiece {
   /** `to` is exclusive, and `object` names the origin in errors. */
   readonly piece: { readonly to: number; readonly object: string }
   readonly bytes: Uint8Array
-  /** Batches before it are in the log. */
+  /** The read position in `bytes`. The batches before it are already in the log. */
   at: number
 }
 
-/** Batches that follow one another. */
+/** Consecutive batches that form one write. */
 export interface CutBatches {
-  /** Where they begin. */
+  /** The first offset of the write. */
   readonly from: number
   /** Exclusive. */
   readonly to: number
   readonly parts: readonly Uint8Array[]
 }
 
-/** The batches are truncated, or overlap. */
+/** Thrown when copied batches are truncated or overlap. */
 export class DamagedPiece extends Error {
   override readonly name = 'DamagedPiece'
 }
@@ -43,20 +43,20 @@ export class BatchCut implements CutBatches {
     this.#room = room
   }
 
-  /** False: there is no room for all of it. */
+  /** Appends the piece's batches. Returns false if they do not all fit. */
   add(read: ReadPiece): boolean {
     const { bytes, piece } = read
     for (let at = read.at; at < bytes.length;) {
       const length = wholeBatchBytesAt(bytes, at)
       if (length === undefined) throw new DamagedPiece(`${piece.object}: a batch is truncated`)
       const [base, next] = [baseOffsetAt(bytes, at), nextOffsetAt(bytes, at)]
-      // Others took the place of what is there from here on.
+      // The batches from here on were lost and replaced by those of the next piece.
       if (base >= piece.to) break
       if (next <= this.from) read.at = at + length
       if (next > this.to) {
         if (!this.fillTo(base)) return false
         if (base === this.to) this.#push(this.#rewrite(bytes.subarray(at, at + length)), next)
-        // Compaction may have joined what only stands for offsets, also those before.
+        // Compaction may have merged fillers, so a filler can start before the current end.
         else if (isFillerAt(bytes, at)) this.fillTo(next)
         else throw new DamagedPiece(`${piece.object}: offset ${this.to} lies inside a batch`)
         if (this.#room <= 0) return false
@@ -66,7 +66,7 @@ export class BatchCut implements CutBatches {
     return this.fillTo(piece.to)
   }
 
-  /** Offsets without records up to there, exclusive. False: there is no room for all. */
+  /** Appends filler batches up to `offset`, exclusive. Returns false if they do not all fit. */
   fillTo(offset: number): boolean {
     for (let i = 0; this.to < offset; i++) {
       if (i === FILLERS_MAX || this.#room <= 0) return false

@@ -1,4 +1,4 @@
-// Which topics a restore creates, and how: what the backup says of them, fitted to the target cluster.
+// Chooses the topics that a restore creates, and adapts their settings from the backup to the target cluster.
 
 import type { TopicConfigName } from '../base/config/topic-configs.ts'
 import { isBackedUp } from '../controller/internal-topics.ts'
@@ -7,12 +7,12 @@ import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 export const RESTORING: TopicConfigName = 'chronik.restoring'
 export const RESTORED_FROM: TopicConfigName = 'chronik.restored.from'
 
-/** What a topic gets that had a replica on every node of a smaller cluster. */
+/** The replication factor for a topic that had a replica on every node of a smaller cluster. */
 const REPLICAS_WANTED = 3
 
 export interface ChosenTopic {
   readonly name: string
-  /** Name, id and replication factor in the backup. */
+  /** The `former` fields hold the topic's name, id and replication factor in the backup. */
   readonly formerName: string
   readonly formerId: string
   readonly formerReplicationFactor: number
@@ -23,7 +23,7 @@ export interface ChosenTopic {
 
 /** What the operator asked for. */
 export interface TopicChoice {
-  /** Names in the backup; undefined: all topics, and the cluster's users, ACLs, quotas and configs. */
+  /** The topics to restore, by their names in the backup. Undefined restores all, plus users, ACLs, quotas and configs. */
   readonly topics: readonly string[] | undefined
   /** New names, by name in the backup. */
   readonly renames?: ReadonlyMap<string, string> | undefined
@@ -32,7 +32,7 @@ export interface TopicChoice {
   readonly topicConfigs?: Readonly<Record<string, string>> | undefined
 }
 
-/** `nodes`: of the target. `problems`: why the choice can't be carried out. */
+/** `nodes` is the target's node count. `problems` lists why the choice cannot be carried out. */
 export function chooseTopics(
   { topics, brokers }: Pick<MetadataState, 'topics' | 'brokers'>,
   choice: TopicChoice,
@@ -79,7 +79,7 @@ export const withConfigs = (topic: ChosenTopic, configs: Readonly<Record<string,
   configs: { ...topic.configs, ...configs },
 })
 
-/** The same topic without tiered storage; undefined: it does not use it. */
+/** Returns the topic without its tiered storage configs, or undefined if it has none. */
 export function withoutTiering(topic: ChosenTopic): ChosenTopic | undefined {
   const entries = Object.entries(topic.configs)
   const kept = entries.filter(([name]) => !name.startsWith('remote.'))

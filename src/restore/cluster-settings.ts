@@ -1,4 +1,4 @@
-// What belongs to no topic: users, access rules, quotas, and what holds for all nodes. What the cluster has already stays as it is.
+// Restores cluster-level settings: users, ACLs, quotas and cluster-wide configs. Existing settings in the target are left unchanged.
 
 import { topicConfigs } from '../base/config/topic-configs.ts'
 import { addAcls } from '../client/admin/acls.ts'
@@ -22,7 +22,7 @@ export interface RestoredSettings {
   readonly accessRules: number
   readonly quotas: number
   readonly configs: number
-  /** For a person: what stayed as it is, or was left out. */
+  /** Human-readable descriptions of the settings that were not restored. */
   readonly leftOut: readonly string[]
 }
 
@@ -35,7 +35,7 @@ const TOPIC_DEFAULTS: ReadonlySet<string> = new Set(
 
 export type RestoredConfigs = Pick<RestoredSettings, 'configs' | 'leftOut'>
 
-/** Idempotent. `isInUse`: the cluster has topics of its own. Throws KafkaError, RequestError. */
+/** Restores cluster-wide configs. Idempotent. `isInUse` means that the target has topics of its own. Throws KafkaError, RequestError. */
 export async function restoreConfigs(
   cluster: Cluster,
   settings: Settings,
@@ -49,9 +49,9 @@ export async function restoreConfigs(
 }
 
 /**
- * Lets clients in, so call it once the topics exist. Users come last: a running client that can authenticate before its ACLs exist is
- * denied, and librdkafka then fails its queued records. Idempotent. What the cluster refuses is added to `failures`. Throws KafkaError,
- * RequestError.
+ * Restores quotas, ACLs and users. This admits clients, so call it once the topics exist. Users come last: a running client that can
+ * authenticate before its ACLs exist is denied, and librdkafka then fails its queued records. Idempotent. Items that the cluster
+ * rejects are added to `failures`. Throws KafkaError, RequestError.
  */
 export async function restoreAccess(
   cluster: Cluster,
@@ -65,7 +65,7 @@ export async function restoreAccess(
     failures.push(failureOf('ACLs, and therefore users', error))
     return undefined
   })
-  // A missing ACL may be one that denies.
+  // Restore no users if the ACLs failed, because a missing ACL may be a deny rule.
   const users = accessRules === undefined ? 0 : await restoreUsers(cluster, settings.users, { leftOut, failures })
   if (settings.delegationTokens.size > 0) leftOut.push('delegation tokens')
   return { users, accessRules: accessRules ?? 0, quotas, configs: before.configs, leftOut }
@@ -76,7 +76,7 @@ export async function keepProducerIds(
   cluster: Cluster,
   { nextProducerId }: Pick<MetadataState, 'nextProducerId'>,
 ): Promise<void> {
-  // It may have given further ones while the backup went on; the cluster leaves room for many.
+  // The old cluster may have assigned more ids while the backup ran, so the target skips a wide margin.
   const usedBelow = Math.max(1, nextProducerId)
   await atController(cluster, true, async (connection) => {
     const answer = await connection.request(initProducerId, () => ({
@@ -93,7 +93,7 @@ interface Notes {
   readonly failures: RestoreFailure[]
 }
 
-/** Throws the error unless the cluster has refused just this item. */
+/** Rethrows the error unless the cluster rejected only this item. */
 function failureOf(what: string, error: unknown): RestoreFailure {
   if (!(error instanceof KafkaError) || error.retriable) throw error
   return { what, error }
@@ -171,7 +171,7 @@ async function restoreQuotas(
   return count
 }
 
-/** Of all nodes at once. */
+/** Restores the cluster-wide dynamic broker configs. Returns how many were set. */
 async function restoreDefaults(
   cluster: Cluster,
   { brokerConfigs, isInUse }: Settings & { readonly isInUse: boolean },

@@ -14,7 +14,7 @@ import { retrying } from '../client/retrying.ts'
 import type { MetadataImage } from '../controller/metadata/metadata-image.ts'
 import type { ChosenTopic } from './chosen-topics.ts'
 
-/** For a backup that did not record the defaults: nothing proves that any record may be deleted. */
+/** The defaults assumed for a backup that did not record them. They delete nothing, since nothing proves that deletion is safe. */
 const DELETING_NOTHING: ReadonlyMap<string, string> = new Map([
   ['cleanup.policy', 'delete'],
   ['retention.ms', '-1'],
@@ -25,10 +25,10 @@ export class EffectiveConfigs {
   readonly #source: TopicDefaults
   /** Names in `#source` whose real values the backup does not have. */
   readonly #assumed: ReadonlySet<string>
-  /** Of each node of the target, before and after the restore. */
+  /** The defaults of each target node, both before and after the restore. */
   readonly #targets: readonly TopicDefaults[]
 
-  /** `recorded` undefined: by version 0.2.0, or without the ACL for it. */
+  /** `recorded` is undefined if the backup was made by version 0.2.0, or without the ACL to read the defaults. */
   constructor(
     recorded: TopicDefaults | undefined,
     { brokerConfigs }: Pick<MetadataImage, 'brokerConfigs'>,
@@ -68,7 +68,7 @@ export class EffectiveConfigs {
     return Object.fromEntries(pinned)
   }
 
-  /** What the restored topic will have. */
+  /** Returns the value that the restored topic will have for this config. */
   valueOf(
     { configs }: Pick<ChosenTopic, 'configs'>,
     name: 'cleanup.policy' | 'retention.ms' | 'retention.bytes',
@@ -83,7 +83,7 @@ export class EffectiveConfigs {
 }
 
 function isChange(name: KeptConfig, source: string, target: string): boolean {
-  // A target that asks for more replicas is safer.
+  // A target with a higher min.insync.replicas is safer, so that needs no override.
   if (name === 'min.insync.replicas') return Number(source) > Number(target)
   if (name !== 'cleanup.policy') return source !== target
   return policiesOf(source).toSorted().join() !== policiesOf(target).toSorted().join()

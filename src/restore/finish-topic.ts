@@ -11,7 +11,7 @@ import type { GroupPositions } from './group-positions.ts'
 import { findMade, markRestored } from './made-topics.ts'
 import { TopicNotRestored } from './restore-failures.ts'
 
-/** A topic has something else than the backup. */
+/** Thrown when a restored topic does not match the backup. */
 class DifferentTopic extends TopicNotRestored {
   override readonly name = 'DifferentTopic'
 }
@@ -26,7 +26,7 @@ export interface FilledTopic {
 export interface AbortedAtRestore {
   readonly topic: string
   readonly partition: number
-  /** As in the cluster that was backed up. */
+  /** The producer id in the cluster that was backed up. */
   readonly producerId: number
   readonly firstOffset: number
 }

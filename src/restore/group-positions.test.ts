@@ -1,4 +1,4 @@
-// Which offsets of a backup belong to the topics that are restored.
+// Tests which offsets in a backup belong to the restored topics.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -16,14 +16,14 @@ import { sideBySide } from './side-by-side.ts'
 
 /** One group's offsets in one topic. */
 interface TopicOffsets extends Pick<OffsetsOfGroup, 'group' | 'isShareGroup'> {
-  /** The name that it is restored under. */
+  /** The topic's name after the restore. */
   readonly topic: string
   readonly partitions: OffsetsOfGroup['topics'][number]['partitions']
 }
 
 type RestoredTopic = Pick<ChosenTopic, 'name' | 'formerName' | 'formerId'>
 
-/** Errors that leave out one group and do not fail the restore, with the end of a sentence about the group. */
+/** Errors that skip one group without failing the restore, each with text that completes "the group …". */
 const REFUSALS: ReadonlyMap<number, string> = new Map([
   [ErrorCode.UNKNOWN_MEMBER_ID, 'has active members'],
   [ErrorCode.NON_EMPTY_GROUP, 'has active members'],
@@ -54,7 +54,7 @@ export class GroupPositions {
   readonly #byTopic: ReadonlyMap<string, readonly TopicOffsets[]>
   readonly #coordinators = new Map<string, Coordinator>()
   readonly #restored = new Set<string>()
-  /** Groups whose offsets the cluster refused, with the reason as the end of a sentence about the group. */
+  /** Groups whose offsets the cluster rejected, each with text that completes "the group …". */
   readonly refused = new Map<string, string>()
 
   private constructor(cluster: Cluster, offsets: readonly TopicOffsets[]) {
@@ -78,14 +78,14 @@ export class GroupPositions {
   }
 
   /**
-   * `ends`: the log end offsets of the topic's partitions. Throws RequestError, and TopicNotRestored once the other groups have their
-   * offsets: a group that was let in without its own would skip records or read them all again.
+   * Restores all groups' offsets for one topic. `ends` are its partitions' log end offsets. Throws RequestError, and TopicNotRestored
+   * after the other groups are done: a group admitted without its offsets would skip records or read them all again.
    */
   async restore(topic: string, ends: readonly number[]): Promise<void> {
     const errors: string[] = []
     await sideBySide(this.#byTopic.get(topic) ?? [], async ({ group, isShareGroup, partitions }) => {
-      // The leader epochs are another cluster's, so none is sent. An offset beyond the log end, which backups of version 0.2.0 can have,
-      // would reset the group.
+      // The leader epochs are another cluster's, so none is sent. Clamp to the log end, because a higher offset, which backups of
+      // version 0.2.0 can have, would reset the group.
       const offsets = partitions.map(({ partition, offset, metadata }) => ({
         topic,
         partition,
@@ -99,7 +99,7 @@ export class GroupPositions {
         else await commitOffsets(coordinator, group, offsets, NO_MEMBER, requestTimeoutMs)
         this.#restored.add(group)
       } catch (error) {
-        // A coordinator that stayed unavailable would cost every further group the same time.
+        // Give up on an unavailable coordinator, because every further group would wait just as long.
         if (!(error instanceof KafkaError) || error.retriable) throw error
         const reason = REFUSALS.get(error.code)
         if (reason === undefined) errors.push(error.message)

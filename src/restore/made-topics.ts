@@ -1,4 +1,4 @@
-// Topics of the cluster that is filled: which are there, and how they get there and are given free.
+// Manages topics in a restore's target cluster: looks them up, creates them, and releases them to clients.
 
 import { alterConfig } from '../client/admin/configs.ts'
 import { atController } from '../client/admin/topics.ts'
@@ -11,19 +11,19 @@ import { incrementalAlterConfigs } from '../protocol/messages/incremental-alter-
 import { type ChosenTopic, RESTORED_FROM, RESTORING } from './chosen-topics.ts'
 
 const AT_ONCE = 100
-/** The controller has one timeout for all that a request creates. */
+/** Bounds one CreateTopics request, because the controller applies a single timeout to all of it. */
 const PARTITIONS_AT_ONCE = 1_000
 const TOPIC = 2
 const DELETE = 1
 
-/** What a topic says of its restore. */
+/** A topic's restore state, as recorded in its configs. */
 export interface MadeTopic {
-  /** '': it was not restored. */
+  /** The topic's id in the backup, or '' if the topic was not created by a restore. */
   readonly formerId: string
   readonly isRestoring: boolean
 }
 
-/** By name, those that are there. Throws KafkaError, RequestError, as all here. */
+/** Returns the restore state of the topics that exist, by name. Throws KafkaError or RequestError, like every function in this file. */
 export async function findMade(cluster: Cluster, names: readonly string[]): Promise<ReadonlyMap<string, MadeTopic>> {
   const made = new Map<string, MadeTopic>()
   for (const some of pieces(names)) {
@@ -55,7 +55,7 @@ export interface RefusedCreation {
   readonly error: KafkaError
 }
 
-/** Returns those that are refused; `validateOnly`: none is made. */
+/** Creates the topics, or only validates them if `validateOnly` is set. Returns the rejected ones. */
 export async function makeTopics(
   cluster: Cluster,
   topics: readonly ChosenTopic[],
@@ -68,7 +68,7 @@ export async function makeTopics(
   return refusals
 }
 
-/** Those that may be there by an earlier try, whose answer was lost, are not refused for that. */
+/** On a retry, TOPIC_ALREADY_EXISTS counts as success, because the lost first attempt may have created the topic. */
 async function makeSome(
   cluster: Cluster,
   topics: readonly ChosenTopic[],
@@ -106,12 +106,12 @@ async function makeSome(
   })
 }
 
-/** From here on it is a topic like others. */
+/** Removes `chronik.restoring`, which opens the topic to clients. */
 export async function markRestored(cluster: Cluster, name: string): Promise<void> {
   await alterConfig(cluster, { type: 'topic', name }, { [RESTORING]: null })
 }
 
-/** Once everything is restored, nobody need know any more where topics came from. */
+/** Removes `chronik.restored.from`, which is no longer needed once everything is restored. */
 export async function forgetOrigins(cluster: Cluster, names: readonly string[]): Promise<void> {
   for (const some of pieces(names)) {
     await atController(cluster, true, async (connection) => {

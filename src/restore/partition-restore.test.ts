@@ -1,4 +1,4 @@
-// What is cut from the pieces of a backup follows the log's end without a gap, whatever the backup lacks.
+// Writes cut from a backup's pieces must follow the log end without a gap, whatever the backup lacks.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -47,7 +47,7 @@ function partitionOf(
   return partition
 }
 
-/** Sends everything, so many bytes at a time; returns the batches with records, as `first-last`. */
+/** Sends everything in writes of `bytesMax`. Returns the batches that have records, as `first-last`. */
 function sendAll(partition: PartitionRestore, bytesMax: number): { sent: string[]; batches: number } {
   const sent: string[] = []
   let batches = 0
@@ -70,7 +70,7 @@ function sendAll(partition: PartitionRestore, bytesMax: number): { sent: string[
 
 const records = (from: number, to: number): Uint8Array => pieceOf(from, to).batches
 
-test('gaps are filled, whatever batches there are and however little is sent at once', () => {
+test('gaps are filled for any batch layout and any write size', () => {
   const lengths = fc.array(fc.record({ gap: fc.nat(3), count: fc.integer({ min: 1, max: 4 }) }), { maxLength: 12 })
   fc.assert(
     fc.property(lengths, fc.nat(2), fc.integer({ min: 1, max: 500 }), (given, tail, bytesMax) => {
@@ -88,7 +88,7 @@ test('gaps are filled, whatever batches there are and however little is sent at 
   )
 })
 
-test('a log that began far above 0 takes few batches up to there', () => {
+test('a log that starts far above offset 0 needs few filler batches', () => {
   const start = 2 ** 41 + 5
   const piece = { from: start, to: start + 3, batches: [records(start, start + 3)] }
   const { sent, batches } = sendAll(partitionOf([piece], { logStart: start }), 10_000)
@@ -97,13 +97,13 @@ test('a log that began far above 0 takes few batches up to there', () => {
   assert.deepEqual(sendAll(partitionOf([], { logStart: 7, next: 7 }), 100), { sent: [], batches: 1 })
 })
 
-test('what took the place of lost records is sent, and they are not', () => {
+test('the replacements of lost records are sent, and the lost records are not', () => {
   const before = { from: 0, to: 2, batches: [records(0, 2), records(2, 5)] }
   const after = { from: 2, to: 4, batches: [records(2, 3), records(3, 4)] }
   assert.deepEqual(sendAll(partitionOf([before, after]), 1000).sent, ['0-1', '2-2', '3-3'])
 })
 
-test('a batch that only stands for offsets may begin below the end; one with records is damage', () => {
+test('a filler may start below the log end, but a batch with records that does so is damage', () => {
   const filler = fillerBatch(asOffset(1), asOffset(5), asLeaderEpoch(1))
   const joined = { from: 2, to: 7, batches: [filler, records(6, 7)] }
   const first = { from: 0, to: 2, batches: [records(0, 2)] }

@@ -1,4 +1,4 @@
-// One partition on its way from a backup into a log: what was read of it waits here, and is cut into what can follow the log's end.
+// The restore of one partition: buffers the pieces read from the backup, and cuts them into writes that follow the log end.
 
 import { assert } from '../base/assert.ts'
 import type { PartitionPieces, PlacedPiece } from '../backup/open-backup.ts'
@@ -13,7 +13,7 @@ type Contents = Omit<PartitionPieces, 'beforeLosses'>
 export class PartitionRestore {
   readonly topic: string
   readonly partition: number
-  /** Undefined: it never had a record. */
+  /** Undefined if the partition never had a record. */
   readonly #pieces: Contents | undefined
   readonly #read: ReadPiece[] = []
   #next = 0
@@ -32,17 +32,17 @@ export class PartitionRestore {
     this.#isTransactional = pieces?.pieces.some((piece) => piece.isTransactional) ?? false
   }
 
-  /** The backup's index says that it has transactional batches, or one was read. */
+  /** True if the backup's index marks the partition as transactional, or a transactional batch was read. */
   get isTransactional(): boolean {
     return this.#isTransactional
   }
 
-  /** A record was read whose timestamp the cluster's feature level does not allow. */
+  /** True once a record was read whose timestamp the cluster's feature level does not allow. */
   get needsWideTimestamps(): boolean {
     return this.#needsWideTimestamps
   }
 
-  /** The log has everything below. */
+  /** The log end offset in the target cluster. */
   get next(): number {
     return this.#next
   }
@@ -59,24 +59,24 @@ export class PartitionRestore {
     return this.#next >= this.end
   }
 
-  /** To be read, in their order. */
+  /** The pieces that are not in the log yet, in offset order. */
   get missing(): readonly PlacedPiece[] {
     return (this.#pieces?.pieces ?? []).filter(({ to }) => to > this.#next)
   }
 
-  /** Pieces come in their order. */
+  /** Buffers a piece that was read. Pieces must arrive in offset order. */
   take(piece: PlacedPiece, bytes: Uint8Array): void {
     this.#isTransactional ||= hasTransactionalBatch(bytes)
     this.#needsWideTimestamps ||= this.#level < Level.WIDE_TIMESTAMPS && hasWideTimestamps(bytes)
     this.#read.push({ piece, bytes, at: 0 })
   }
 
-  /** There is no other piece. */
+  /** Signals that all pieces have been read. */
   endRead(): void {
     this.#isRead = true
   }
 
-  /** Something can be sent. */
+  /** Whether there is something to send. */
   get isReady(): boolean {
     return !this.isFull && !this.#isAbandoned && (this.#read.length > 0 || this.#isRead)
   }
@@ -85,13 +85,13 @@ export class PartitionRestore {
     return this.#isAbandoned
   }
 
-  /** Its topic has failed: nothing more is read or sent. Returns how many bytes that were read are not needed any more. */
+  /** Stops reading and sending because the topic has failed. Returns the number of buffered bytes freed. */
   abandon(): number {
     this.#isAbandoned = true
     return this.#read.splice(0).reduce((sum, { bytes }) => sum + bytes.length, 0)
   }
 
-  /** The log goes so far. Returns how many bytes that were read are not needed any more. */
+  /** Records that the log now ends at `next`. Returns the number of buffered bytes freed. */
   reached(next: number): number {
     assert(next >= this.#next, () => `${this.topic}-${this.partition} ends before ${this.#next}`)
     this.#next = next
@@ -102,7 +102,7 @@ export class PartitionRestore {
     return done
   }
 
-  /** What follows the log's end: about so many bytes, and at least one batch. Throws DamagedPiece. */
+  /** Returns the next write after the log end: about `bytesMax` bytes, and at least one batch. Throws DamagedPiece. */
   cut(bytesMax: number): CutBatches {
     const cut = new BatchCut(this.#next, bytesMax, (batch) =>
       // Nodes of earlier versions crash on a maximum timestamp that is no safe integer.
@@ -111,13 +111,16 @@ export class PartitionRestore {
     for (const read of this.#read) {
       if (!cut.add(read)) return cut
     }
-    // What lies between the last batch and the end went with compaction, or is below the log start.
+    // The offsets between the last batch and the end were compacted away, or are below the log start.
     if (this.#isRead) cut.fillTo(this.end)
     return cut
   }
 }
 
-/** Nodes retire producer ids themselves, but those of version 0.2.0 do not. Copies, since the store may own the bytes that it returned. */
+/**
+ * Retires the batch's producer id, which nodes of version 0.2.0 do not do themselves. Works on a copy, since the store may own the
+ * bytes.
+ */
 function retired(batch: Uint8Array): Uint8Array {
   if (!hasLiveProducerIdAt(batch, 0)) return batch
   const copy = new Uint8Array(batch)

@@ -1,5 +1,4 @@
-// Reads the pieces of many partitions from the backup's objects: object after object, what lies near each other at once, and never more
-// than there is memory for.
+// Reads the pieces of many partitions from a backup, object by object. Nearby pieces share one request, and memory use is bounded.
 
 import { crc32c } from '../base/crc32c.ts'
 import type { PlacedPiece } from '../backup/open-backup.ts'
@@ -10,15 +9,15 @@ import type { ObjectStore } from '../objects/object-store.ts'
 import type { PartitionRestore } from './partition-restore.ts'
 
 const READS_AT_ONCE = 8
-/** Reading so much in vain costs less than another request. */
+/** Reading a gap of this size costs less than another request. */
 const GAP_BYTES_MAX = 128 * 1024
 const RANGE_BYTES_MAX = 16 * 1024 * 1024
 
 export interface PieceReaderOptions {
   readonly store: Pick<ObjectStore, 'get'>
-  /** Of what is read and not in the cluster yet. */
+  /** The limit on bytes that have been read but not yet written to the cluster. */
   readonly memoryBytes: number
-  /** Does it again while the store is away. */
+  /** Retries `action` while the store is unavailable. */
   readonly persist: <T>(action: () => Promise<T>) => Promise<T>
 }
 
@@ -37,7 +36,7 @@ export class PieceReader {
     this.#options = options
   }
 
-  /** So much of what was given is needed no more. */
+  /** Returns `bytes` of delivered pieces to the memory budget. */
   release(bytes: number): void {
     if (bytes === 0) return
     this.#held -= bytes
@@ -49,7 +48,10 @@ export class PieceReader {
     this.#changed.wake()
   }
 
-  /** Gives each partition what it misses, and calls back when one got something, or can't. Throws ObjectStoreError. */
+  /**
+   * Delivers each partition's missing pieces. Calls `onTaken` after a delivery and `onDamaged` for a damaged piece. Throws
+   * ObjectStoreError.
+   */
   async read(
     partitions: readonly PartitionRestore[],
     onTaken: (partition: PartitionRestore) => void,
@@ -93,7 +95,7 @@ export class PieceReader {
       if (this.#isClosed) break
       this.#held += bytes
       const read = this.#get(range)
-      // It may fail while others are waited for.
+      // Avoids an unhandled rejection while earlier reads are awaited.
       read.catch(() => undefined)
       reads.push({ range, bytes: read })
     }
@@ -108,13 +110,13 @@ export class PieceReader {
   }
 }
 
-/** `content` begins at `start` of the piece's object. */
+/** Extracts a piece and checks its CRC. `content` starts at byte `start` of the piece's object. */
 function checked(content: Uint8Array, piece: PlacedPiece, start: number): Uint8Array | Error {
   const own = content.subarray(piece.at - start, piece.at - start + piece.bytes)
   return crc32c(own) === piece.crc ? own : damaged(piece.object)
 }
 
-/** In the order in which the backup was written, which is that of each partition's pieces too. */
+/** Groups the missing pieces into ranges to read, in the backup's write order, which is also each partition's offset order. */
 function* rangesOf(partitions: readonly PartitionRestore[]): Generator<readonly WantedPiece[]> {
   const wanted = partitions
     .flatMap((partition) => partition.missing.map((piece) => ({ piece, partition })))

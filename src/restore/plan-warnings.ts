@@ -1,4 +1,4 @@
-// What an operator should know before topics are created: records that will not come back or not stay, and missing redundancy.
+// Warnings for the operator before a restore creates topics: records that will be missing or expire at once, and missing redundancy.
 
 import type { OpenBackup, PartitionPieces } from '../backup/open-backup.ts'
 import { policiesOf } from '../backup/topic-defaults.ts'
@@ -7,7 +7,7 @@ import type { EffectiveConfigs } from './effective-configs.ts'
 
 export type PlanWarning = { readonly topic: string } & (
   | { readonly kind: 'unknown-retention' }
-  /** At least these bytes are past `retention.ms` already. */
+  /** At least `bytes` of the topic are already older than `retention.ms`. */
   | { readonly kind: 'expired'; readonly bytes: number }
   | { readonly kind: 'one-replica' }
   /** The old cluster lost records, which the backup as of `atMs` still has. */

@@ -1,4 +1,4 @@
-// What would stop a restore halfway, although the cluster validates each of its topics: found before anything is changed.
+// Checks, before anything is changed, for problems that would stop a restore halfway even though each topic validates.
 
 import { listAll } from '../backup/lists.ts'
 import type { OpenBackup } from '../backup/open-backup.ts'
@@ -23,7 +23,10 @@ export function authorizationProblems(cluster: Cluster): Promise<readonly string
   })
 }
 
-/** `restoredConfigs`: the cluster-wide configs that the restore sets before it creates topics. Throws KafkaError, RequestError. */
+/**
+ * Checks the cluster's topic and partition limits. `restoredConfigs` are the cluster-wide configs that the restore sets first. Throws
+ * KafkaError, RequestError.
+ */
 export async function limitProblems(
   cluster: Cluster,
   there: ClusterInfo,
@@ -49,7 +52,7 @@ export async function limitProblems(
   })
 }
 
-/** The topics with records in an object that the store lacks, or has shorter than they need. Throws ObjectStoreError. */
+/** Returns the topics that have records in a missing or truncated object. Throws ObjectStoreError. */
 export async function missingRecords(
   store: Pick<ObjectStore, 'list'>,
   backup: Pick<OpenBackup, 'pieces' | 'chunkFolder'>,

@@ -18,7 +18,7 @@ const RETRY_MS = 200
 const RESPONSE_MS = 1_000
 
 export interface Sendable extends TopicPartition {
-  /** It has something to send. */
+  /** True if the partition has something to send. */
   readonly isReady: boolean
   /** The batches that follow the log's end. Throws DamagedPiece. */
   cut(bytesMax: number): CutBatches
@@ -30,15 +30,15 @@ export interface SenderHost<P, Result> {
   readonly cluster: Cluster
   /** The approximate size of one write. */
   readonly partitionBytes: number
-  /** The results in the order of `sent`. */
+  /** Sends one request. Returns the results in the order of `sent`. */
   request(connection: BrokerConnection, sent: CutWrites<P>): Promise<readonly (Result | undefined)[]>
-  /** `result` is undefined if the request failed. False: retry after a pause and a metadata refresh. */
+  /** Handles a write's result, which is undefined if the request failed. Return false to retry after a pause and a metadata refresh. */
   settle(partition: P, cut: CutBatches, result: Result | undefined): boolean
-  /** A node does not know the partition's topic, perhaps not yet. */
+  /** Called when a node does not know the partition's topic, perhaps only temporarily. */
   missing?(partition: P): void
-  /** A node says that the partition has no leader. */
+  /** Called when the metadata shows no leader for the partition. */
   leaderless?(partition: P): void
-  /** An error that no retry can fix. `partition`: it concerns only this one, which is not sent until it is woken again. */
+  /** Called with an error that no retry can fix. If `partition` is given, only it is affected, and it pauses until woken again. */
   failed(error: unknown, partition?: P): void
 }
 
@@ -52,12 +52,12 @@ class NextRequest<P extends Sendable> {
     this.node = node
   }
 
-  /** Where there is room for it. Throws DamagedPiece. */
+  /** Adds the partition's next write if it fits in the request. Throws DamagedPiece. */
   add(partition: P, bytesMax: number): void {
     if (this.#isFull) return
     const cut = partition.cut(bytesMax)
     const bytes = cut.parts.reduce((sum, { length }) => sum + length, 0)
-    // A single batch may be as large as any request.
+    // The first write is always accepted, because a single batch may be as large as a whole request.
     this.#isFull = this.#bytes > 0 && this.#bytes + bytes > REQUEST_BYTES
     if (this.#isFull) return
     this.#bytes += bytes
@@ -71,7 +71,7 @@ interface NodeLanes {
 
 export class RecordSender<P extends Sendable, Result> {
   readonly #host: SenderHost<P, Result>
-  /** Those with something to send that is not under way. */
+  /** Partitions that have something to send and no write in flight. */
   readonly #ready = new Set<P>()
   readonly #underWay = new Set<P>()
   readonly #lanes = new Map<number, NodeLanes>()
@@ -83,7 +83,7 @@ export class RecordSender<P extends Sendable, Result> {
     this.#host = host
   }
 
-  /** It got something to send. */
+  /** Schedules the partition if it has something to send. */
   wake(partition: P): void {
     if (partition.isReady && !this.#underWay.has(partition)) {
       this.#ready.add(partition)
@@ -99,7 +99,7 @@ export class RecordSender<P extends Sendable, Result> {
     }
   }
 
-  /** What comes in the same turn goes together. */
+  /** Defers sending, so that partitions woken in the same event loop turn share a request. */
   #pumpSoon(): void {
     if (this.#isPumping) return
     this.#isPumping = true
@@ -146,7 +146,7 @@ export class RecordSender<P extends Sendable, Result> {
       this.#ready.delete(partition)
       this.#underWay.add(partition)
     }
-    // Others may have to send to it too.
+    // Other partitions may be waiting for the same node.
     if (this.#ready.size > 0) this.#pumpSoon()
     let results: readonly (Result | undefined)[] = []
     try {
@@ -170,7 +170,7 @@ export class RecordSender<P extends Sendable, Result> {
     for (const [partition] of failed) this.#goOn(partition)
   }
 
-  /** Fails as soon as other nodes lead, so that a frozen leader does not cost the whole request timeout. */
+  /** Fails as soon as leadership has moved, so that a frozen leader does not cost the whole request timeout. */
   async #request(node: NodeInfo, lane: RequestLane, sent: CutWrites<P>): Promise<readonly (Result | undefined)[]> {
     const { cluster } = this.#host
     const { promise: moved, reject } = Promise.withResolvers<never>()

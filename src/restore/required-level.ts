@@ -12,7 +12,7 @@ import { offsetsOfTopics } from './group-positions.ts'
 
 export interface Requirement {
   readonly level: number
-  /** What needs it, as a noun phrase in the plural. */
+  /** What needs the level, as a plural noun phrase for error messages. */
   readonly what: string
 }
 
@@ -61,7 +61,7 @@ export async function requirementsOf(
   ]
 }
 
-/** Why a cluster at `level` can't take them, a line each, and what to do; none where it can. */
+/** Returns one line for each requirement that a cluster at `level` does not meet, followed by advice. Empty if all are met. */
 export function levelProblems(requirements: readonly Requirement[], level: number): string[] {
   const unmet = requirements.filter((one) => one.level > level)
   if (unmet.length === 0) return []

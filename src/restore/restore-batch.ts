@@ -1,4 +1,4 @@
-// Some topics that are filled at the same time: read, sent to their leaders, checked, and given free one by one.
+// Restores a set of topics concurrently: reads their records and sends them to the leaders, then verifies and releases each topic.
 
 import type { OpenBackup } from '../backup/open-backup.ts'
 import { placeKey } from '../client/consumer/fetch-session.ts'
@@ -23,16 +23,16 @@ export interface RoundOptions extends PieceReaderOptions {
   readonly positions: GroupPositions
   /** The cluster's feature level. */
   readonly level: number
-  /** So many bytes of the backup are in the cluster. */
+  /** Called when another `bytes` of the backup have been written to the cluster. */
   onBytes(bytes: number): void
   onTopic(aborted: readonly AbortedAtRestore[]): void
-  /** The topic stays as it is, still closed to clients. */
+  /** Called when a topic fails. It is left as it is, still closed to clients. */
   onFailure(failure: RestoreFailure): void
   onDelay(reason: string): void
 }
 
 interface TopicOfRound extends FilledTopic {
-  /** Those that miss something. */
+  /** The number of partitions that are not complete yet. */
   left: number
 }
 
@@ -44,7 +44,7 @@ export class RestoreBatch {
   readonly #sender: RestoreSender
   readonly #finishing = new Limiter(FINISHED_AT_ONCE)
   readonly #over = Promise.withResolvers<void>()
-  /** Neither complete nor failed. */
+  /** The topics that are neither complete nor failed. */
   readonly #unfinished = new Set<string>()
 
   constructor(options: RoundOptions) {
@@ -60,11 +60,14 @@ export class RestoreBatch {
       delayed: ({ message }) => options.onDelay(message),
       failed: (error, partition) => this.#fail(partition?.topic, error),
     })
-    // Who runs it may not wait for it yet.
+    // Avoids an unhandled rejection before `run` awaits the promise.
     this.#over.promise.catch(() => undefined)
   }
 
-  /** `begun`: an earlier run may have filled part of them. Throws what concerns all topics, and what `end` was given. */
+  /**
+   * `begun` holds the topics that an earlier run may have partly restored. Throws errors that affect all topics, and the reason
+   * passed to `end`.
+   */
   async run(
     topics: readonly ChosenTopic[],
     begun: ReadonlySet<ChosenTopic>,
@@ -111,8 +114,8 @@ export class RestoreBatch {
   }
 
   /**
-   * The plan sees only the backup's index. That says nothing of timestamps, and a backup process of version 0.2.0 that outlived its
-   * cluster's upgrade has not marked transactional pieces.
+   * Checks the feature level again before sending, because the plan sees only the backup's index. The index says nothing of
+   * timestamps, and a backup process of version 0.2.0 that outlived its cluster's upgrade has not marked transactional pieces.
    */
   #send(partition: PartitionRestore): void {
     const { topic, isTransactional, needsWideTimestamps } = partition
@@ -151,7 +154,7 @@ export class RestoreBatch {
     }
   }
 
-  /** Gives up the topic, or the whole round if the error is not the topic's. */
+  /** Fails the topic, or the whole round if the error is not specific to it. */
   #fail(name: string | undefined, error: unknown): void {
     if (name === undefined || !isOfOneItem(error)) return this.end(error)
     if (!this.#unfinished.has(name)) return

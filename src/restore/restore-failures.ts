@@ -1,4 +1,4 @@
-// What a restore could not restore. One topic, group, user or quota that fails stops no other, and another run tries it again.
+// Failures of single items in a restore. A failed topic, group, user or quota does not stop the others, and the next run retries it.
 
 import { isBackupDamage } from '../backup/object-end.ts'
 import { KafkaError } from '../client/client-error.ts'
@@ -10,13 +10,13 @@ export interface RestoreFailure {
   readonly error: Error
 }
 
-/** A topic can't be completed; the message says why and what to do. */
+/** Thrown when a topic cannot be completed. The message says why and what to do. */
 export class TopicNotRestored extends Error {
   override readonly name: string = 'TopicNotRestored'
 }
 
 export const isDamagedCopy = (error: unknown): error is Error => error instanceof DamagedPiece || isBackupDamage(error)
 
-/** Whether it concerns one item, unlike a cluster or a store that can't be reached. */
+/** Whether the error affects only one item, unlike an unreachable cluster or store. */
 export const isOfOneItem = (error: unknown): error is Error =>
   error instanceof KafkaError || error instanceof TopicNotRestored || isDamagedCopy(error)

@@ -17,7 +17,7 @@ import { authorizationProblems, limitProblems } from './preflight.ts'
 import { levelOfCluster, levelProblems, requirementsOf } from './required-level.ts'
 import { type RecordBytes, recordBytes } from './topic-rounds.ts'
 
-/** Nothing was changed, for these reasons. */
+/** Thrown when a restore cannot start. Nothing was changed. */
 export class RestoreRefused extends Error {
   override readonly name = 'RestoreRefused'
   readonly reasons: readonly string[]
@@ -29,24 +29,24 @@ export class RestoreRefused extends Error {
 
 export interface RestorePlan {
   readonly metadata: MetadataState
-  /** To be created, with the configs that `effective` adds. */
+  /** Topics to create, with the configs that `effective` adds. */
   readonly missing: readonly ChosenTopic[]
-  /** Begun by an earlier run. */
+  /** Topics that an earlier run started to restore. */
   readonly begun: readonly ChosenTopic[]
-  /** Completed by an earlier run, or released by an operator. */
+  /** Topics that an earlier run completed, or that an operator released. */
   readonly complete: readonly ChosenTopic[]
-  /** Not restored: the cluster has other topics with their names. */
+  /** Topics that are not restored because the cluster has other topics with their names. */
   readonly skipped: readonly ChosenTopic[]
-  /** The cluster has topics that this restore did not create. */
+  /** True if the cluster has topics that this restore did not create. */
   readonly isInUse: boolean
   /** The cluster's feature level. */
   readonly level: number
-  /** Some topic to be restored has transactional records. */
+  /** True if any topic to be restored has transactional records. */
   readonly hasTransactions: boolean
   readonly effective: EffectiveConfigs
   readonly bytes: RecordBytes
   readonly warnings: readonly PlanWarning[]
-  /** For the operator. */
+  /** Human-readable descriptions of what will not be restored. */
   readonly leftOut: readonly string[]
 }
 
@@ -80,7 +80,7 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
   const wanted = chosen.filter(({ name }) => !existing.has(name))
   const { missing, refusals, leftOut } = await validate(cluster, wanted, effective)
   const hasWork = wanted.length + begun.length + complete.length > 0
-  // A topic that was asked for by name is not skipped, unless an earlier run completed it and was interrupted while tidying up.
+  // A topic requested by name is not skipped, unless an earlier run completed it and was interrupted during cleanup.
   const isTidying = complete.length > 0 && begun.length === 0 && wanted.length === 0
   const maySkip = options.topics === undefined ? hasWork : isTidying
   const level = await levelOfCluster(cluster)
@@ -114,7 +114,7 @@ export function remedyFor({ name, formerName }: ChosenTopic): string {
   return `restore it under another name (--topic ${formerName} --rename ${formerName}=${other}), or delete the existing topic first`
 }
 
-/** Of topics whose names exist: whether they came from this backup. */
+/** Sorts topics whose names already exist by whether they came from this backup, and how far their restore got. */
 async function classify(cluster: Cluster, topics: readonly ChosenTopic[]) {
   const made = await findMade(
     cluster,
@@ -134,7 +134,7 @@ async function classify(cluster: Cluster, topics: readonly ChosenTopic[]) {
   return { begun, complete, skipped, conflicts }
 }
 
-/** Whether the cluster would create them. */
+/** Asks the cluster whether it would create the topics, and retries rejected ones without tiered storage. */
 async function validate(cluster: Cluster, topics: readonly ChosenTopic[], effective: EffectiveConfigs) {
   const tryOut = (some: readonly ChosenTopic[]) =>
     makeTopics(
@@ -158,7 +158,7 @@ async function validate(cluster: Cluster, topics: readonly ChosenTopic[], effect
   return { missing, refusals, leftOut }
 }
 
-/** Metadata does not say which brokers are shards of one machine, so the controller is asked to validate a topic. */
+/** Metadata does not say which brokers share a machine, so this finds the limit by having the controller validate a topic. */
 async function replicationFactorMax(cluster: Cluster, sample: ChosenTopic, brokers: number): Promise<number> {
   for (let replicationFactor = brokers; replicationFactor > 1; replicationFactor--) {
     const probe = { ...sample, partitions: 1, configs: {}, replicationFactor }

@@ -1,5 +1,4 @@
-// A restore: fills a running cluster from a backup. It keeps nothing of its own: started again, it finds by the topics' settings and the
-// ends of their logs where it was.
+// Restores a backup into a running cluster. It keeps no local state: a new run resumes from the topics' configs and log end offsets.
 
 import type { OpenBackup } from '../backup/open-backup.ts'
 import { StoreRetrier } from '../backup/store-retrier.ts'
@@ -31,12 +30,12 @@ export interface RestoreOptions extends TopicChoice {
 
 const MEMORY_BYTES = 128 * 1024 * 1024
 
-/** Somebody ended it. */
+/** Thrown when the restore was interrupted by `end`. */
 export class RestoreEnded extends Error {
   override readonly name = 'RestoreEnded'
 }
 
-/** Everything else was restored. Another run tries the rest again. */
+/** Thrown when some items failed. Everything else was restored, and another run retries the failures. */
 export class RestoreIncomplete extends Error {
   override readonly name = 'RestoreIncomplete'
   readonly restored: RestoredCluster
@@ -55,9 +54,9 @@ export interface RestoredCluster {
   readonly groups: number
   readonly groupConfigs: number
   readonly aborted: readonly AbortedAtRestore[]
-  /** Undefined where only some topics were wanted. */
+  /** Undefined if only some topics were requested. */
   readonly settings: RestoredSettings | undefined
-  /** Not restored: the cluster has other topics with their names. */
+  /** Topics that were not restored because the cluster has other topics with their names. */
   readonly skipped: readonly ChosenTopic[]
   readonly leftOut: readonly string[]
 }
@@ -68,7 +67,7 @@ export interface RestoreProgress {
   readonly bytes: number
   /** Why the cluster refused a write, if it has accepted none since: a full disk, for example. */
   readonly delay: string | undefined
-  /** In the topics that are complete. */
+  /** The transactions aborted in the topics that are complete so far. */
   readonly aborted: readonly AbortedAtRestore[]
 }
 
@@ -109,7 +108,7 @@ export class RestoreRun {
     return missingRecords(this.#options.store, this.#options.backup, [...begun, ...missing])
   }
 
-  /** Does it. What fails for good, or `end`, leaves it to be started again. Throws as `plan`, and RestoreIncomplete. */
+  /** Carries out the plan. After a failure or `end`, the restore can be run again. Throws as `plan` does, and RestoreIncomplete. */
   async run(plan: RestorePlan): Promise<RestoredCluster> {
     const { cluster, backup, topics: names } = this.#options
     const { metadata, missing, begun, complete } = plan
@@ -131,7 +130,7 @@ export class RestoreRun {
       if (names === undefined && error.error === 'TOPIC_ALREADY_EXISTS') taken.add(topic.name)
       else this.#failures.push({ what: `topic ${topic.name}`, error })
     }
-    // After the topics, which a config may name, and before clients can authenticate and join the groups.
+    // Restore group configs after the topics, which they may name, and before clients can authenticate and join the groups.
     const groupsLeftOut: string[] = []
     const groupConfigs = names === undefined ? await restoreGroupConfigs(cluster, metadata, groupsLeftOut) : 0
     const settings = configs === undefined ? undefined : await restoreAccess(cluster, metadata, configs, this.#failures)
@@ -160,7 +159,7 @@ export class RestoreRun {
         ...Array.from(refused, ([group, reason]) => `offsets of group ${group}, which ${reason}`),
       ],
     }
-    // The next run recognizes the complete topics by their origins.
+    // On failure, keep `chronik.restored.from`, by which the next run recognizes the complete topics.
     if (this.#failures.length > 0) throw new RestoreIncomplete(restored, this.#failures)
     await forgetOrigins(
       cluster,
@@ -169,7 +168,7 @@ export class RestoreRun {
     return restored
   }
 
-  /** It fails with RestoreEnded, and can be started again. */
+  /** Interrupts the restore: `run` fails with RestoreEnded, and can be started again. */
   end(): void {
     this.#reason = new RestoreEnded('the restore was interrupted')
     this.#retrier.hurry(0)

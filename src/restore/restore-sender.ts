@@ -13,20 +13,23 @@ import type { PartitionRestore } from './partition-restore.ts'
 import { RecordSender, type CutWrites } from './record-sender.ts'
 
 const PARTITION_BYTES = 1024 * 1024
-/** Later versions name topics by id only. */
+/** Later Produce versions name topics by id only. */
 const VERSION_MAX = 12
-/** An election or a restart takes less. A partition that waits keeps memory from the others, and later topics from their turn. */
+/**
+ * How long a partition may be leaderless before it fails. Longer than an election or a restart, but bounded because a waiting
+ * partition holds memory and delays later topics.
+ */
 const LEADERLESS_MS_MAX = 5 * 60_000
 
 interface RestoreHost {
   readonly cluster: Cluster
-  /** This many of the bytes that were read are in the log. */
+  /** Called when another `bytes` of the buffered data are in the log. */
   release(bytes: number): void
-  /** The log is complete. */
+  /** Called when the partition's log is complete. */
   full(partition: PartitionRestore): void
-  /** A write failed with a retriable error. */
+  /** Called when a write failed with a retriable error. */
   delayed(error: KafkaError): void
-  /** An error that no retry can fix. `partition`: it concerns only this one. */
+  /** Called with an error that no retry can fix. If `partition` is given, only it is affected. */
   failed(error: unknown, partition?: PartitionRestore): void
 }
 
@@ -35,7 +38,7 @@ type Result = ResponseOf<typeof produce>['responses'][number]['partitionResponse
 export class RestoreSender {
   readonly #host: RestoreHost
   readonly #sender: RecordSender<PartitionRestore, Result>
-  /** On the monotonic clock. */
+  /** Since when each partition's writes have been failing, on the monotonic clock. */
   readonly #failingSinceMs = new Map<PartitionRestore, number>()
   readonly #leaderlessSinceMs = new Map<PartitionRestore, number>()
 
@@ -66,7 +69,7 @@ export class RestoreSender {
     })
   }
 
-  /** The partition has more to send, or its log has reached `next`. */
+  /** Call when the partition has more to send, or its log has reached `next`. */
   wake(partition: PartitionRestore, next = partition.next): void {
     this.#host.release(partition.reached(next))
     if (partition.isFull) this.#host.full(partition)
@@ -104,14 +107,14 @@ export class RestoreSender {
     }
     const error = new KafkaError(code, `restore ${partition.topic}-${partition.partition}`, result?.errorMessage)
     const hasTimedOut = this.#hasTimedOut(partition)
-    // A leader that does not know yet that it was replaced may have a shorter log.
+    // A deposed leader that does not know it yet may have a shorter log.
     const mayPass = code === ErrorCode.OFFSET_OUT_OF_RANGE || code === ErrorCode.CORRUPT_MESSAGE
     if (mayPass ? hasTimedOut : !error.retriable) this.#host.failed(error, partition)
     else this.#host.delayed(error)
     return false
   }
 
-  /** Notes a failure. True once the partition has only failed for longer than the request timeout. */
+  /** Records a failure. Returns true once the partition has been failing for longer than the request timeout. */
   #hasTimedOut(partition: PartitionRestore): boolean {
     const { env, requestTimeoutMs } = this.#host.cluster
     const nowMs = env.clock.monotonicMs()

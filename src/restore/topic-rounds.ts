@@ -1,15 +1,15 @@
-// In which order topics are filled: small ones first, so that many can be used early, and as many at a time as keep requests to the store
-// few. An object of a backup has records of all topics, so each round reads something of most objects.
+// Splits a restore's topics into rounds, smallest first so that many topics are usable early. A backup object has records of all
+// topics, so every round reads from most objects, and rounds must be large enough to keep store requests few.
 
 import type { OpenBackup } from '../backup/open-backup.ts'
 import type { ChosenTopic } from './chosen-topics.ts'
 
 const ROUND_BYTES_MIN = 64 * 1024 * 1024
-/** What a request should bring at least, on the average. */
+/** The minimum average size of a store request, which determines the size of a round. */
 const REQUEST_BYTES = 64 * 1024
 
 export interface RecordBytes {
-  /** By the id that the topic has in the backup. */
+  /** The size of each topic's records, by its id in the backup. */
   readonly byTopic: ReadonlyMap<string, number>
   readonly objects: number
 }

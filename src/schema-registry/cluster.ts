@@ -8,7 +8,7 @@ import type { Authorizer } from '../security/authorizer.ts'
 
 export interface RegistryTopic {
   readonly id: string
-  /** `chronik restore` is filling it. */
+  /** True while `chronik restore` is writing the topic. */
   readonly isRestoring: boolean
   readonly leader: NodeId | undefined
 }
@@ -18,11 +18,11 @@ export interface RegistryCluster {
   clusterId(): string
   /** The active feature level. */
   level(): number
-  /** Undefined until the first write creates it. */
+  /** The registry's topic, or undefined until the first write creates it. */
   topic(): RegistryTopic | undefined
-  /** True once this node's metadata holds everything that was committed before the call. */
+  /** Resolves to true once this node's metadata holds everything that was committed before the call. */
   caughtUp(): Promise<boolean>
-  /** Resolves to why the topic cannot be created; undefined if it exists, or another attempt may succeed. */
+  /** Resolves to the reason why the topic cannot be created, or undefined if it exists or a retry may succeed. */
   createTopic(): Promise<string | undefined>
 }
 
@@ -31,6 +31,6 @@ export interface RegistryOptions {
   readonly cluster: RegistryCluster
   readonly configs: () => BrokerConfigs
   readonly authorizer: Authorizer
-  /** Absent: there are no other nodes. */
+  /** The RPC transport to other nodes. Absent in a single-node cluster. */
   readonly calls?: RpcTransport | undefined
 }

@@ -42,7 +42,10 @@ export class RegistryExecutor {
     this.#bounds = new BoundLog(options.env)
   }
 
-  /** An id never changes its schema, so a replica that has the id may answer without asking the leader. Undefined: it cannot. */
+  /**
+   * Answers a lookup by id or GUID from the local replica, which is safe because an id never changes its schema. Returns undefined if
+   * the leader must answer.
+   */
   fromReplica({ table }: RegistryPartition, call: RegistryCall): Promise<RegistryReply> | undefined {
     const { command } = call
     if (command.kind !== 'byId' && command.kind !== 'byGuid') return undefined
@@ -81,7 +84,10 @@ export class RegistryExecutor {
     })
   }
 
-  /** Only a change that has something to write creates the topic. It is then retried. */
+  /**
+   * Runs a command while the registry's topic does not exist. Only a change with records to write creates the topic, and is then
+   * retried.
+   */
   withoutTopic(call: RegistryCall): Promise<RegistryReply> {
     const { command } = call
     const table = new RegistryTable()

@@ -1,4 +1,4 @@
-// The fixtures never change. `CHRONIK_WRITE_FIXTURE=registry-LEVEL node --test` of this file wrote them.
+// The fixtures must never change. They were written by running this file with `CHRONIK_WRITE_FIXTURE=registry-LEVEL node --test`.
 
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -70,7 +70,7 @@ function assertAsStored(
   assert.deepEqual(JSON.parse(JSON.stringify(read)), records)
 }
 
-test('the records and RPCs of level 11 are read and written as they were', () => {
+test('the records and RPCs of level 11 keep their encoding', () => {
   assertAsStored(11, RECORDS, [
     call({ kind: 'byId', id: 1, scope: '' }),
     { kind: 'result', result: [1], appliedTo: 2 },
@@ -79,7 +79,7 @@ test('the records and RPCs of level 11 are read and written as they were', () =>
   ])
 })
 
-test('the records and RPCs of level 15 are read and written as they were', () => {
+test('the records and RPCs of level 15 keep their encoding', () => {
   const records: RegistryRecord[] = [
     { keytype: 'CONFIG', key: { subject: 'a' }, value: { validateNewSchemas: false } },
     schema('a', 1, { metadata: { properties: { 'confluent:version': '1' } } }),
@@ -98,7 +98,7 @@ test('the records and RPCs of level 15 are read and written as they were', () =>
   ])
 })
 
-test('the table that a compacted log leaves still knows its highest id, and its size returns', () => {
+test('a table replayed from a compacted log still knows its highest id, and its size shrinks back', () => {
   const table = new RegistryTable()
   for (const record of RECORDS.filter(({ keytype }) => keytype !== 'SCHEMA')) table.apply(record)
   assert.equal(table.highestIds.get('.')?.highest, 6)

@@ -40,7 +40,7 @@ const schemaRuleSet = object({
 })
 export type SchemaRuleSet = json.Infer<typeof schemaRuleSet>
 
-/** What an id stands for. */
+/** The fields of the content that a schema id identifies. */
 export const contentFields = {
   schemaType: oneOf(...SCHEMA_TYPES),
   schema: string,
@@ -56,7 +56,7 @@ export const versionFields = {
   version: number,
   id: number,
   guid: string,
-  /** The hash of the content, where the GUID is something else, as after an import. */
+  /** The hash of the content. Present only if it differs from the GUID, as it can after an import. */
   fingerprint: optional(string),
   /** Soft-deleted. */
   deleted: boolean,
@@ -68,11 +68,11 @@ export type SubjectVersion = json.ObjectOf<typeof versionFields>
 export const registryConfig = object({
   compatibilityLevel: optional(oneOf(...COMPATIBILITY_LEVELS)),
   compatibilityPolicy: optional(oneOf('STRICT', 'LENIENT')),
-  /** A metadata property: only versions that agree on its value are compared. */
+  /** The name of a metadata property. Only versions that agree on its value are checked for compatibility. */
   compatibilityGroup: optional(string),
   alias: optional(string),
   normalize: optional(boolean),
-  /** False: a new schema is parsed as leniently as an imported one. */
+  /** If false, a new schema is parsed as leniently as an imported one. */
   validateNewSchemas: optional(boolean),
   defaultMetadata: optional(schemaMetadata),
   overrideMetadata: optional(schemaMetadata),

@@ -13,7 +13,7 @@ import { assertRegistryBatch } from './state/invariants.ts'
 import { decodeRegistryRecord, encodeRegistryRecord, type IdFloors, type RegistryRecord } from './state/records.ts'
 import { RegistryTable } from './state/table.ts'
 
-/** This node cannot answer, and has certainly changed nothing. */
+/** The result when this node cannot answer as the leader and has certainly changed nothing. */
 export const NOT_REGISTRY_LEADER = Symbol('not the leader')
 
 const COMMIT_TIMEOUT_MS = 5000
@@ -21,7 +21,7 @@ const QUEUED_CHANGES_MAX = 256
 
 export interface RegistryWrite {
   readonly topicId: string
-  /** On the monotonic clock. After it nobody waits for the change, so it is dropped. */
+  /** On the monotonic clock. After this time the caller has stopped waiting, so the change is dropped. */
   readonly deadlineMs: number
   decide(table: RegistryTable, floors: IdFloors): Promise<RegistryDecision<unknown>>
 }

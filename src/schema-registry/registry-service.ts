@@ -1,5 +1,5 @@
-// The registry's door, and all of it that a node loads at start. The rest is loaded by the first request, or when the node gets a
-// replica of the registry's topic.
+// The entry point of the schema registry, and the only part that a node loads at startup. The rest is loaded by the first request, or
+// when the node gets a replica of the registry's topic.
 
 import type { Counter, Labelled, Metrics } from '../base/metrics/registry.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
@@ -27,7 +27,7 @@ export class RegistryService {
     SCHEMA_REGISTRY_RPC.serve(
       options.calls,
       async (call) => (await this.load()).registry.serve(call),
-      // A failed RPC would be retried, and reported as a change that may have been made.
+      // Reply with an error, because a failed RPC would be retried and reported as a change that may have been made.
       (message) => ({ kind: 'error', code: RegistryErrorCode.storeError, message }),
     )
     this.#requests = metrics.counters({

@@ -1,5 +1,5 @@
-// The schema registry on one node. It authorizes a command and takes it to the leader of the registry's partition, wherever that is,
-// and waits out elections. A node needs no replica to answer.
+// The schema registry on one node. It authorizes a command and forwards it to the leader of the registry's partition, retrying
+// through elections. A node can answer without holding a replica.
 
 import type { NodeId } from '../base/brand.ts'
 import { CallError } from '../peers/rpc.ts'
@@ -23,10 +23,10 @@ import { RegistryExecutor } from './executor.ts'
 import { type RegistryCall, type RegistryReply, SCHEMA_REGISTRY_RPC } from './rpc.ts'
 import { RegistryPartition } from './registry-partition.ts'
 
-/** Longer than the time limit of a compatibility check, so that the caller hears that error. */
+/** Longer than the time limit of a compatibility check, so that the caller receives that check's error. */
 const COMMAND_TIMEOUT_MS = 15_000
 const RETRY_MS = 50
-/** The other RPCs to the leader's node, such as those to the controller, share its limit of calls in progress. */
+/** Bounds forwarded commands, because other RPCs to the leader's node, such as controller calls, share its in-flight limit. */
 const FORWARDED_MAX = 64
 const RETRY: RegistryReply = { kind: 'retry' }
 
@@ -36,7 +36,7 @@ export class SchemaRegistry {
   readonly #executor: RegistryExecutor
   readonly #forwarding = new Limiter(FORWARDED_MAX)
   #shard: RegistryPartition | undefined
-  /** The highest offset that a reply has reflected. The local replica answers only from there on, so this node never goes back in time. */
+  /** The highest offset that any reply has reflected. The local replica answers only once it has reached it, so reads are monotonic. */
   #seenTo = 0
   #isClosed = false
 
@@ -46,13 +46,13 @@ export class SchemaRegistry {
     this.#executor = new RegistryExecutor(options, this.#formats)
   }
 
-  /** Undefined: this node has no replica any more. */
+  /** Pass undefined when this node no longer has a replica. */
   setReplica(log: ReplicatedLog | undefined): void {
     this.#shard?.close()
     this.#shard = log && new RegistryPartition(this.#options.env, log)
   }
 
-  /** Of this node's replica. */
+  /** The counts of this node's replica, or undefined if it has none. */
   get counts(): RegistryPartition['table']['counts'] | undefined {
     return this.#shard?.table.counts
   }
@@ -72,7 +72,7 @@ export class SchemaRegistry {
     const { env, authorizer } = this.#options
     new RegistryAccess(authorizer, requester).check(command)
     const deadline = new Deadline(env.clock, COMMAND_TIMEOUT_MS)
-    // The failure of an attempt that may have taken effect. No later refusal may claim that nothing was changed.
+    // The error of an attempt that may have taken effect. It overrides later errors, which would imply that nothing was changed.
     let unknown: RegistryError | undefined
     for (;;) {
       const timeoutMs = Math.ceil(deadline.leftMs)
@@ -99,7 +99,7 @@ export class SchemaRegistry {
     try {
       return await this.#asLeader(call)
     } catch (error) {
-      // The caller would only see a failed RPC, and retry it.
+      // Reply with an error, or the caller would only see a failed RPC and retry it.
       const cause = error instanceof Error ? error.stack : String(error)
       this.#options.env.log.error('a registry command failed unexpectedly; please report this', { cause })
       const message = "Internal error; see the log of the registry's leader."

@@ -11,13 +11,13 @@ import { GLOBAL_SCOPE } from './subjects.ts'
 /** `subject`, such as `orders-value` or `:.context:`, selects the context of an id. */
 export type SchemaAddress = { readonly id: number; readonly subject?: string | undefined } | { readonly guid: string }
 
-/** With one of the versions that have this schema and that the caller may read. */
+/** A schema, with the subject and version of one registration of it that the caller may read. */
 export interface RegisteredSchema extends SchemaSource {
   readonly subject: string
   readonly version: number
 }
 
-/** Undefined: there is no such schema. Throws RegistryError. */
+/** Returns undefined if there is no such schema. Throws RegistryError. */
 export async function resolveRegisteredSchema(
   registry: SchemaRegistry,
   address: SchemaAddress,

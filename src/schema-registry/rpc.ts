@@ -22,7 +22,7 @@ const call = object({
   command: json.variants(argsByKind) as json.Type<RegistryCommand>,
   /** The requester, authenticated by the node that forwards. */
   asker: requester,
-  /** How much longer that node waits. */
+  /** How much longer the forwarding node will wait. */
   timeoutMs: number,
 })
 
@@ -31,7 +31,7 @@ const replyWith = (result: json.Type) =>
     /** `appliedTo`: the result reflects the log up to this offset. */
     result: object({ result, appliedTo: number }),
     error: object({ code: number, message: string }),
-    /** Nothing was changed; ask the leader again. */
+    /** Nothing was changed, and the caller should retry at the current leader. */
     retry: object({}),
   })
 

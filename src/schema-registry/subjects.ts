@@ -3,7 +3,7 @@
 import { RegistryError } from './errors.ts'
 
 export const DEFAULT_CONTEXT = '.'
-/** At the start of a subject prefix: all contexts. */
+/** A subject prefix that starts with this matches all contexts. */
 export const ANY_CONTEXT = ':*:'
 /** The scope of the config and the mode of the whole registry. Other scopes are `:.context:` and subjects. */
 export const GLOBAL_SCOPE = ''
@@ -27,14 +27,14 @@ export const contextOfSubject = (subject: string): string => splitSubject(subjec
 export const joinSubject = (context: string, name: string): string =>
   context === DEFAULT_CONTEXT ? name : `:${context}:${name}`
 
-/** The one spelling of a subject or scope. An unqualified name belongs to `context`. */
+/** Returns the canonical spelling of a subject or scope. An unqualified name belongs to `context`. */
 export function qualifySubject(subject: string, context: string): string {
   if (!isQualified(subject)) return joinSubject(context, subject)
   const split = splitSubject(subject)
   return joinSubject(split.context, split.name)
 }
 
-/** Whether a look-up by id needs no other context than its scope's, in which these versions have the id. */
+/** Whether a lookup by id can skip the other contexts, given the `versions` that have the id in the scope's own context. */
 export function settlesContext(versions: readonly { readonly subject: string }[], scope: string): boolean {
   return scope === GLOBAL_SCOPE || isQualified(scope) || versions.some((one) => one.subject === scope)
 }
@@ -47,7 +47,7 @@ export function parseContext(text: string): string {
   throw new RegistryError('invalidSubject', "A context name has up to 255 ASCII letters, digits, '.', '_' and '-'.")
 }
 
-/** A subject, or with an empty name its context. Throws RegistryError. */
+/** Parses a subject, or a context if the name is empty. Throws RegistryError. */
 export function parseScope(text: string, context: string): string {
   const split = isQualified(text) ? splitSubject(text) : { context, name: text }
   const { name } = split

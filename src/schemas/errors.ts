@@ -2,7 +2,7 @@
 
 import { SCHEMA_LIMITS } from './limits.ts'
 
-/** A malformed schema, or one beyond a limit. */
+/** The schema is malformed or exceeds a limit. */
 export class InvalidSchemaError extends Error {
   readonly line: number | undefined
   readonly column: number | undefined
@@ -19,7 +19,7 @@ export class InvalidSchemaError extends Error {
 
 export class TooComplexError extends Error {}
 
-/** Attributes the errors of `parse` to a referenced schema, whose lines are not those of the user's text. */
+/** Runs `parse` and attributes its errors to the named reference, because their line numbers do not refer to the user's text. */
 export function inReference<T>(name: string, parse: () => T): T {
   try {
     return parse()
@@ -29,7 +29,7 @@ export function inReference<T>(name: string, parse: () => T): T {
   }
 }
 
-/** Users' text in a message: quoted, escaped and short. */
+/** Quotes, escapes and truncates user text for an error message. */
 export function quoteExcerpt(text: string): string {
   return JSON.stringify(text.length > 100 ? `${text.slice(0, 100)}…` : text)
 }

@@ -1,5 +1,5 @@
-// JSON for schemas and records. Unlike JSON.parse, it keeps every digit of a number, the order of all keys, and the position of each
-// member for error messages. Objects are Maps, so a key such as `__proto__` is an ordinary key.
+// A JSON parser and printer for schemas and records. Unlike JSON.parse, it keeps every digit of a number, the order of all keys, and
+// each member's position for error messages. Objects are Maps, so `__proto__` is an ordinary key.
 
 import { InvalidSchemaError, quoteExcerpt } from './errors.ts'
 import { SCHEMA_LIMITS } from './limits.ts'
@@ -13,11 +13,11 @@ export class ExactNumber {
 }
 
 export class ExactObject extends Map<string, ExactJson> {
-  /** Of the opening brace in the parsed text. */
+  /** The position of the opening brace in the parsed text. */
   offset = 0
   #memberOffsets: Map<string, number> | undefined
 
-  /** Where the member's value starts, or the object if it has no such member. */
+  /** Returns the position of a member's value, or of the object itself if it has no such member. */
   offsetOf(key: string): number {
     return this.#memberOffsets?.get(key) ?? this.offset
   }
@@ -40,7 +40,7 @@ export function isJsonNumberText(text: string): boolean {
   return NUMBER.exec(text)?.[0] === text
 }
 
-/** Throws InvalidSchemaError. Of duplicate keys, the last value counts. */
+/** Throws InvalidSchemaError for malformed JSON. If a key is duplicated, the last value wins. */
 export function parseExactJson(text: string, options: { comments?: boolean } = {}): ExactJson {
   return new JsonParser(text, options.comments ?? false).document()
 }
@@ -127,7 +127,7 @@ class JsonParser {
     return true
   }
 
-  /** Skips whitespace and comments. */
+  /** Skips whitespace and comments, and returns the next character without consuming it. */
   #peek(): string | undefined {
     for (;;) {
       const char = this.#text[this.#at]
@@ -155,7 +155,7 @@ class JsonParser {
   }
 }
 
-/** Without whitespace. */
+/** Prints compact JSON, without whitespace. */
 export function printExactJson(value: ExactJson, sortKeys = false): string {
   if (value instanceof ExactNumber) return value.text
   if (Array.isArray(value)) return `[${value.map((item) => printExactJson(item, sortKeys)).join()}]`
@@ -170,7 +170,7 @@ export function sortedByKey<T>(entries: Iterable<[string, T]>): [string, T][] {
   return [...entries].sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0))
 }
 
-/** For libraries. Objects have no prototype, and numbers are rounded to doubles. */
+/** Converts to ordinary JavaScript values for use by libraries. Objects have no prototype, and numbers are rounded to doubles. */
 export function toPlainJson(value: ExactJson): unknown {
   if (value instanceof ExactNumber) return Number(value.text)
   if (Array.isArray(value)) return value.map(toPlainJson)
@@ -180,7 +180,7 @@ export function toPlainJson(value: ExactJson): unknown {
   return object
 }
 
-/** The value of an integer literal that fits in `bits` signed bits. */
+/** Returns the value of an integer literal, or undefined if it is not one or does not fit in `bits` signed bits. */
 export function exactInteger(value: ExactJson | undefined, bits: number): bigint | undefined {
   if (!(value instanceof ExactNumber) || !/^-?\d{1,20}$/.test(value.text)) return undefined
   const integer = BigInt(value.text)

@@ -1,4 +1,4 @@
-// What each schema format implements. `Parsed` is the format's own model of a schema with its references.
+// The interface that each schema format implements. `Parsed` is the format's own model of a schema and its references.
 
 import type {
   CanonicalSchema,
@@ -12,12 +12,12 @@ import type {
 export interface SchemaFormat<Parsed> {
   parse(source: SchemaSource, options: SchemaParseOptions): Parsed
   canonical(schema: Parsed): CanonicalSchema
-  /** Why `reader` cannot read everything that `writer` can write. */
+  /** Returns the reasons why `reader` cannot read everything that `writer` can write. Empty if they are compatible. */
   differences(pair: {
     readonly reader: Parsed
     readonly writer: Parsed
     readonly policy: CompatibilityCheck['policy']
   }): SchemaDifference[]
-  /** Undefined if `format` does not apply to this type of schema. */
+  /** Renders the schema in the requested output format. Returns undefined if `format` does not apply to this schema type. */
   render?(schema: Parsed, format: string, fileName: string): string | undefined
 }

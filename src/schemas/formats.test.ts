@@ -36,7 +36,7 @@ async function broken(
 }
 
 describe('all formats', () => {
-  it('compares the versions and directions that the level names', async () => {
+  it('compares the versions and directions that the compatibility level requires', async () => {
     const history = [avro('"string"'), avro('"int"')].map((schema, i) => ({ version: i + 1, schema }))
     const expected: Record<CompatibilityLevel, string> = {
       NONE: '',
@@ -54,7 +54,7 @@ describe('all formats', () => {
     assert.equal(await broken(avro('"int"'), json({})), 'SCHEMA_TYPE_CHANGED (schema)')
   })
 
-  it('reaches the oldest version of a history that takes several jobs', async () => {
+  it('checks the oldest version of a history that spans several jobs', async () => {
     const padded = (type: string) => avro(`"${type}"${' '.repeat(600_000)}`)
     const earlier = ['string', 'int', 'int'].map((type, i) => ({ version: i + 1, schema: padded(type) }))
     const found = valueOf(await formats.check({ schema: avro('"int"'), earlier, level: 'BACKWARD_TRANSITIVE' }))

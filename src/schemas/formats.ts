@@ -1,10 +1,10 @@
-// Avro, Protobuf and JSON Schema for the registry. All parsing and comparing happens in a worker thread.
+// Parses and compares Avro, Protobuf and JSON schemas for the registry. All of the work runs in a worker thread.
 
 import { SCHEMA_LIMITS } from './limits.ts'
 import type { CompatibilityCheck, Incompatibility, SchemaFormats, SchemaResult } from './schema.ts'
 import { schemaCharacters, type SchemaEnv, SchemaWorker } from './worker.ts'
 
-/** Starts nothing until the first call. */
+/** The worker thread is not started until the first call. */
 export function schemaFormats(env: SchemaEnv): SchemaFormats {
   const worker = new SchemaWorker(env)
   return {
@@ -16,7 +16,7 @@ export function schemaFormats(env: SchemaEnv): SchemaFormats {
   }
 }
 
-/** A job is copied to the thread on the event loop, so a long history goes in batches, between which other jobs can run. */
+/** Checks a long history in batches, because copying a job to the worker blocks the event loop. Other jobs can run between batches. */
 async function checkInBatches(
   worker: SchemaWorker,
   check: CompatibilityCheck,

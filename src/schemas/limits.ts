@@ -1,23 +1,23 @@
 // The limits on schemas and on the work that they cause.
 
 export const SCHEMA_LIMITS = {
-  /** UTF-8 bytes of one schema. */
+  /** The maximum size of one schema, in UTF-8 bytes. */
   textBytesMax: 1024 * 1024,
-  /** Direct and indirect references of one schema. */
+  /** The maximum number of direct and indirect references of one schema. */
   referencesMax: 500,
-  /** UTF-8 bytes of one schema and all its references. */
+  /** The maximum size of one schema and all its references, in UTF-8 bytes. */
   closureBytesMax: 8 * 1024 * 1024,
-  /** Nested JSON objects and arrays, or nested Protobuf braces. */
+  /** The maximum nesting depth of JSON objects and arrays, or of Protobuf braces. */
   depthMax: 200,
-  /** Differences reported by one check. */
+  /** The maximum number of differences that one check reports. */
   differencesMax: 50,
-  /** Comparisons of one pair of schemas. Unlike the timeout, this gives the same result on every machine. */
+  /** The maximum number of steps to compare one pair of schemas. Unlike the timeout, it gives the same result on every machine. */
   stepsMax: 2_000_000,
-  /** Time for one parse or check, excluding its time in the queue. */
+  /** The timeout of one parse or check, excluding its time in the queue. */
   timeoutMs: 10_000,
-  /** Including garbage that is not collected yet. */
+  /** The worker thread's heap limit, including uncollected garbage. */
   heapMegabytesMax: 512,
-  /** Requests that wait for the worker thread, and the characters of their schemas. */
+  /** The limits on the number of requests queued for the worker thread, and on the total characters of their schemas. */
   queueLengthMax: 1000,
   queueCharactersMax: 64 * 1024 * 1024,
   /** The worker thread ends after this time without work. */

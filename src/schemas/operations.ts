@@ -1,4 +1,4 @@
-// What the worker thread does for `formats.ts`. Each format, with its libraries, is loaded on first use.
+// The operations that the worker thread runs for `formats.ts`. Each format and its libraries are loaded on first use.
 
 import { InvalidSchemaError, TooComplexError } from './errors.ts'
 import type { SchemaFormat } from './format.ts'

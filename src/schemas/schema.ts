@@ -1,4 +1,4 @@
-// The vocabulary of this module: a schema with its references, compatibility levels, and the results of parsing and checking.
+// The module's shared types: a schema with its references, compatibility levels, and the results of parsing and checking.
 
 export const SCHEMA_TYPES = ['AVRO', 'PROTOBUF', 'JSON'] as const
 export type SchemaType = (typeof SCHEMA_TYPES)[number]
@@ -27,7 +27,7 @@ export interface SchemaSource {
   readonly type: SchemaType
   /** For Protobuf, either `.proto` text or a base64 FileDescriptorProto. */
   readonly text: string
-  /** All direct and indirect references, each name once, a schema after those that it references. */
+  /** All direct and indirect references, without duplicates, in dependency order. */
   readonly references: readonly ReferencedSchema[]
 }
 
@@ -40,7 +40,7 @@ export interface CanonicalSchema {
 
 export interface CompatibilityCheck {
   readonly schema: SchemaSource
-  /** Oldest first. Unless the level is transitive, only the last one is compared, and the caller may omit the others. */
+  /** The earlier versions, oldest first. Unless the level is transitive, only the last is compared, and the caller may omit the others. */
   readonly earlier: readonly { readonly version: number; readonly schema: SchemaSource }[]
   readonly level: CompatibilityLevel
   /** Confluent's `compatibilityPolicy`. LENIENT lets a JSON Schema add and remove optional properties of an open object. */
@@ -71,9 +71,9 @@ export interface SchemaProblem {
    * time or memory. `busy`: the queue is full or the node is stopping; the caller may retry.
    */
   readonly kind: 'invalid' | 'exhausted' | 'busy'
-  /** Complete, including the line and column where they are known. */
+  /** The full error message, including the line and column if they are known. */
   readonly message: string
-  /** From 1. */
+  /** The line and column are 1-based. */
   readonly line?: number
   readonly column?: number
 }
@@ -83,14 +83,14 @@ export type SchemaResult<T> =
   | { readonly ok: false; readonly problem: SchemaProblem }
 
 export interface SchemaParseOptions {
-  /** For imports and look-ups: accepts what other registries do, such as an Avro default of the wrong type. Default: false. */
+  /** Accept what other registries accept, such as an Avro default of the wrong type. Used for imports and lookups. Defaults to false. */
   readonly lenient?: boolean
 }
 
 /** Parses and compares schemas off the event loop. A promise rejects only on a bug. */
 export interface SchemaFormats {
   parse(schema: SchemaSource, options?: SchemaParseOptions): Promise<SchemaResult<CanonicalSchema>>
-  /** An empty list means compatible. The list stops at the newest version that conflicts. */
+  /** Returns the conflicts with the newest incompatible version, or an empty list if the schema is compatible. */
   check(check: CompatibilityCheck): Promise<SchemaResult<readonly Incompatibility[]>>
   /**
    * The schema in one of the REST API's `format`s: `serialized` (Protobuf, a base64 FileDescriptorProto named `fileName`, or

@@ -1,4 +1,4 @@
-// The main thread's side of a schema worker thread: checks sizes, queues jobs, and words the ways in which a job can fail.
+// The main thread's handle to a schema worker thread. It checks sizes, queues jobs, and turns job failures into error messages.
 
 import { type WorkerEnv, WorkerQueue } from '../env/worker-queue.ts'
 import { SCHEMA_LIMITS } from './limits.ts'
@@ -34,7 +34,7 @@ export class SchemaWorker {
     })
   }
 
-  /** `size` is the job's weight in the queue. The caller names the type that the job returns. */
+  /** Runs a job. `size` is its weight against the queue limit, and `T` is the result type that the caller expects. */
   async run<T>(job: SchemaJob, schema: SchemaSource, size: number): Promise<SchemaResult<T>> {
     const message = exceededSchemaLimit(schema)
     if (message !== undefined) return { ok: false, problem: { kind: 'invalid', message } }

@@ -1,5 +1,5 @@
-// Decides by the cluster's access rules, as Apache Kafka's StandardAuthorizer does: superusers may do everything; else whatever a rule
-// denies is denied, and of the rest what a rule allows is allowed.
+// Authorizes requests by the cluster's ACLs, like Kafka's StandardAuthorizer. Superusers may do everything. For other principals, a
+// Deny ACL takes precedence over an Allow ACL.
 
 import type { AclIndex, AclSubject } from './acl-index.ts'
 import type { Requester, Authorizer } from './authorizer.ts'
@@ -9,11 +9,11 @@ import type { AclOperation, AclResource } from './rights.ts'
 import { ruleHost } from './rule-host.ts'
 
 export interface AclAuthorizerOptions {
-  /** In force now; undefined: they are not known yet, and only superusers are let in. */
+  /** Returns the current ACLs, or undefined if they are not loaded yet, in which case only superusers are allowed. */
   readonly rules: () => AclIndex | undefined
-  /** As `principalText` writes them. */
+  /** The superusers, in the format of `principalText`. */
   readonly superusers: ReadonlySet<string>
-  /** Whether everybody may do everything with a resource that no rule is for. */
+  /** `allow.everyone.if.no.acl.found`: whether everyone may access a resource that has no ACL. */
   readonly allowsUnruled: boolean
   readonly onRefused: (refusal: AccessRefusal) => void
 }
@@ -22,11 +22,11 @@ export interface AccessRefusal {
   readonly requester: Requester
   readonly operation: AclOperation
   readonly resource: AclResource
-  /** Null: any of them. */
+  /** The resource name, or null if the check was for any resource of the type. */
   readonly name: string | null
 }
 
-/** In place of a resource of the type that no rule names. */
+/** An arbitrary resource name with which `allowsAny` checks wildcard ACLs and the no-ACL default. */
 const ANY_NAME = 'hardcode'
 
 export class AclAuthorizer implements Authorizer {

@@ -1,14 +1,14 @@
-// An access rule (Kafka's ACL): who may or may not do what with which resources, from which address. Its numbers are those of the
-// protocol (ResourceType, PatternType, AclOperation and AclPermissionType of Apache Kafka).
+// An ACL binding: allows or denies a principal an operation on a resource pattern from a host. The numeric codes are those of Kafka's
+// ResourceType, PatternType, AclOperation and AclPermissionType.
 
 import { principalProblem } from '../base/config/superusers.ts'
 import { AclOperation, AclResource, CLUSTER_NAME } from './rights.ts'
 
-/** In a filter: whatever it is. */
+/** Kafka's ANY code, which matches every value in an ACL filter. */
 export const ANYTHING = 1
 
 export const PatternType = {
-  /** In a filter: the patterns that a resource of the name falls under. */
+  /** In a filter, matches every literal, wildcard or prefixed pattern that applies to the resource name. */
   match: 2,
   literal: 3,
   prefixed: 4,
@@ -16,13 +16,13 @@ export const PatternType = {
 
 export const Permission = { deny: 2, allow: 3 } as const
 
-/** Of the operations: stands for each of them. */
+/** Kafka's ALL operation code, which covers every operation. */
 export const ALL_OPERATIONS = 2
 
-/** As the name of a literal pattern: each resource of the type. As a host: each address. */
+/** As a literal resource name, matches every resource of the type. As a host, matches every address. */
 export const WILDCARD = '*'
 
-/** Beside `AclOperation`: rules on it are kept, and nothing asks for it. */
+/** Operations missing from `AclOperation`. Their ACLs are stored, but no request checks them. */
 const OTHER_OPERATIONS = { twoPhaseCommit: 15 } as const
 
 export const ACL_RESOURCES: Readonly<Record<string, number>> = AclResource
@@ -41,23 +41,23 @@ export const resourceName = (resourceType: number): string => nameIn(ACL_RESOURC
 export interface AclBinding {
   readonly resourceType: number
   readonly resourceName: string
-  /** Literal or prefixed. */
+  /** `PatternType.literal` or `PatternType.prefixed`. */
   readonly patternType: number
-  /** As `principalText` writes it; `User:*` is everybody. */
+  /** In the format of `principalText`. `User:*` matches every principal. */
   readonly principal: string
   readonly host: string
   readonly operation: number
   readonly permission: number
 }
 
-/** Null, or `ANYTHING`: whatever it is. */
+/** A filter over ACL bindings. A field that is null or `ANYTHING` matches every value. */
 export type AclBindingFilter = {
   readonly [Name in keyof AclBinding]: AclBinding[Name] extends string ? AclBinding[Name] | null : AclBinding[Name]
 }
 
 const has = (names: Readonly<Record<string, number>>, code: number): boolean => Object.values(names).includes(code)
 
-/** For people: `User:alice allow read topic orders…`. */
+/** Formats an ACL for display: `User:alice allow read topic orders…`. */
 export function ruleText(rule: AclBinding): string {
   const { principal, host, resourceName: name, patternType } = rule
   return [
@@ -69,7 +69,7 @@ export function ruleText(rule: AclBinding): string {
   ].join(' ')
 }
 
-/** Why there can be no such rule; undefined: there can. */
+/** Returns an error message if the ACL is invalid. */
 export function ruleProblem(rule: AclBinding): string | undefined {
   const { resourceType, resourceName, patternType, principal, operation, permission } = rule
   if (!has(ACL_RESOURCES, resourceType)) return 'an ACL must have one specific resource type'
@@ -87,7 +87,7 @@ export function ruleProblem(rule: AclBinding): string | undefined {
 
 const NAME_LENGTH_MAX = 1000
 
-/** Why it is too long to be added; undefined: it is not. */
+/** Returns an error message if the ACL's resource name, principal or host is too long. */
 export function lengthProblem({ resourceName, principal, host }: AclBinding): string | undefined {
   const isTooLong = [resourceName, principal, host].some(({ length }) => length > NAME_LENGTH_MAX)
   return isTooLong
@@ -95,7 +95,7 @@ export function lengthProblem({ resourceName, principal, host }: AclBinding): st
     : undefined
 }
 
-/** Why nothing can be looked for with it; undefined: it can. */
+/** Returns an error message if the filter is invalid. */
 export function filterProblem(filter: AclBindingFilter): string | undefined {
   const { resourceType, patternType, operation, permission } = filter
   const isKnown =
@@ -106,7 +106,7 @@ export function filterProblem(filter: AclBindingFilter): string | undefined {
   return isKnown ? undefined : 'the filter has an unknown resource type, pattern type, operation or permission type'
 }
 
-/** Whether the filter takes rules of the pattern. */
+/** Whether the filter matches ACLs with this resource pattern. */
 export function takesPattern(
   filter: Pick<AclBindingFilter, 'resourceName' | 'patternType'>,
   patternType: number,

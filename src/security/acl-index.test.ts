@@ -20,7 +20,7 @@ const reads: AclBinding = {
 const text = (rules: Iterable<AclBinding>): string[] =>
   Array.from(rules, (rule) => JSON.stringify(Object.entries(rule).toSorted())).toSorted()
 
-test('rules come and go, each once, and leave nothing behind', () => {
+test('ACLs are added and removed idempotently, and leave nothing behind', () => {
   const { rules } = scenario(4)
   let all = AclIndex.EMPTY
   for (const rule of [...rules, ...rules]) all = all.with(rule)
@@ -38,7 +38,7 @@ test('rules come and go, each once, and leave nothing behind', () => {
   assert.equal(before.size, once.size)
 })
 
-test('a filter finds by each of its fields, and by what a name falls under', () => {
+test('a filter matches on each of its fields, and on the patterns that apply to a name', () => {
   const rules = [
     reads,
     { ...reads, resourceName: 'ord', patternType: PatternType.prefixed },
@@ -62,7 +62,7 @@ test('a filter finds by each of its fields, and by what a name falls under', () 
   assert.deepEqual(found({ operation: AclOperation.write }), [])
 })
 
-test('a rule for all names is for those that begin with an asterisk, too', () => {
+test('a wildcard ACL also applies to names that begin with an asterisk', () => {
   const all = AclIndex.EMPTY.with({ ...reads, resourceName: '*', permission: Permission.deny })
   const requester = { principal: 'User:alice', host: 'h' }
   assert.equal(all.decide(requester, AclOperation.read, AclResource.topic, '*x'), Ruling.denied)

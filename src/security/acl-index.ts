@@ -1,6 +1,6 @@
-// All access rules of a cluster, as an index that decides: by type of the resource, by principal, by pattern, then by host, where two
-// sets of operations remain, those allowed and those denied. A decision looks into few of them, however many there are. It never
-// changes; a change gives another one, which shares the rest.
+// An immutable index of a cluster's ACLs, keyed by resource type, principal, pattern and host, with the allowed and denied operations
+// at the leaves. An authorization check visits only a few entries, however many ACLs there are. A change returns a new index that
+// shares structure with the old one.
 
 import { PersistentMap } from '../base/persistent-map.ts'
 import {
@@ -28,13 +28,13 @@ interface Patterns<V> {
   readonly prefixed: PrefixTable<V>
 }
 
-/** By host. */
+/** The allowed and denied operations, keyed by host. */
 type HostRules = ReadonlyMap<string, RuledOperations>
 
-/** Of one type of resource. */
+/** The ACLs of one resource type. */
 interface TypeRules {
   readonly principals: PersistentMap<Patterns<HostRules>>
-  /** How many principals have rules for each pattern. */
+  /** The number of principals that have ACLs for each pattern. */
   readonly ruled: Patterns<number>
 }
 
@@ -43,7 +43,7 @@ const NO_TYPE: TypeRules = { principals: PersistentMap.empty(), ruled: NO_PATTER
 const NO_HOSTS: ReadonlyMap<string, RuledOperations> = new Map()
 const EVERYBODY = 'User:*'
 
-/** Who asks, as rules name it. */
+/** The requester's principal and host, in the format that ACLs use. */
 export interface AclSubject {
   readonly principal: string
   readonly host: string
@@ -75,7 +75,7 @@ export class AclIndex {
     return this.has(rule) ? this.#changed(rule, false) : this
   }
 
-  /** What the rules say of it, deny before allow. */
+  /** Evaluates the ACLs for an operation on a resource. Deny takes precedence over Allow. */
   decide(requester: AclSubject, operation: number, resourceType: number, name: string): Ruling {
     const principals = this.#types.get(resourceType)?.principals
     if (principals === undefined) return Ruling.none
@@ -90,7 +90,7 @@ export class AclIndex {
     return strongest(found)
   }
 
-  /** Whether there is any rule for the resource, whomever it is about. */
+  /** Whether the resource has any ACL, for any principal. */
   isRuled(resourceType: number, name: string): boolean {
     const type = this.#types.get(resourceType)
     let isRuled = false
@@ -99,8 +99,8 @@ export class AclIndex {
   }
 
   /**
-   * Whether there can be a resource of the type with which the requester may do it, as Kafka finds out: by rules for the operation itself
-   * and for all, of which those that allow must not lie under one that denies.
+   * Whether the requester may perform the operation on at least one resource of the type. As in Kafka, only ACLs for that operation
+   * or All count, and an Allow ACL counts only if no Deny ACL covers it.
    */
   allowsAny({ principal, host }: AclSubject, operation: number, resourceType: number): boolean {
     const principals = this.#types.get(resourceType)?.principals
@@ -110,7 +110,7 @@ export class AclIndex {
       hosts === undefined ? Ruling.none : rulingAt(hosts, host, operation, { implied: false })
     const all = strongest(both.reduce<number>((found, { literal }) => found | say(literal.get(WILDCARD)), Ruling.none))
     if (all !== Ruling.none) return all === Ruling.allowed
-    /** Whether nothing denies the whole pattern. */
+    /** Whether no Deny ACL covers the whole pattern. */
     const isOpen = (name: string, isLiteral: boolean): boolean => {
       let found: number = Ruling.none
       for (const { literal, prefixed } of both) {
@@ -183,7 +183,7 @@ export const ANY_ACL: AclBindingFilter = {
 const sideOf = <V>({ literal, prefixed }: Patterns<V>, patternType: number): PersistentMap<V> | PrefixTable<V> =>
   patternType === PatternType.literal ? literal : prefixed
 
-/** Undefined takes the pattern away. */
+/** Returns a copy with the pattern set to `value`, or removed if `value` is undefined. */
 function changed<V>(patterns: Patterns<V>, patternType: number, name: string, value: V | undefined): Patterns<V> {
   const { literal, prefixed } = patterns
   if (patternType === PatternType.literal) {
@@ -192,7 +192,7 @@ function changed<V>(patterns: Patterns<V>, patternType: number, name: string, va
   return { literal, prefixed: value === undefined ? prefixed.without(name) : prefixed.with(name, value) }
 }
 
-/** Calls back for each pattern that a resource of the name falls under. */
+/** Calls `callback` for each literal, wildcard or prefixed pattern that matches the resource name. */
 function forEachOf<V>({ literal, prefixed }: Patterns<V>, name: string, callback: (value: V) => void): void {
   const own = literal.get(name)
   if (own !== undefined) callback(own)

@@ -6,7 +6,7 @@ import { SeldomLog } from '../env/seldom-log.ts'
 import type { Requester, Via } from './authorizer.ts'
 import { principalText } from './principal.ts'
 
-/** The `action` of a change, the same through every interface. Programs match on these, so none is ever renamed. */
+/** The `action` field of an audited change, the same for every interface. Programs match on these values, so never rename one. */
 export type AuditAction =
   | 'topic.create'
   | 'topic.delete'
@@ -49,15 +49,15 @@ export interface AuditedChange {
   readonly message: string
   readonly outcome: AuditOutcome
   readonly fields?: LogFields
-  /** What was changed, under the field `name`. Every item is logged; a long list takes several records, and an empty one none. */
+  /** The changed items, logged under the field `name`. A long list is split over several records, and an empty one logs nothing. */
   readonly list?: { readonly name: string; readonly items: readonly string[] }
 }
 
 export type Actor = Requester & { readonly clientId?: string | null }
 
-/** Of names that a client chooses freely and that need not exist. Topic names are no longer. */
+/** The length at which client-chosen names are truncated. No valid topic name is longer. */
 const NAME_CHARACTERS_MAX = 249
-/** A record ends with the item that takes its list beyond this. */
+/** A list is split into a new audit record after the item that reaches this many characters. */
 const LIST_CHARACTERS_MAX = 4_000
 
 export function shortened(text: string, charactersMax: number = NAME_CHARACTERS_MAX): string {
@@ -100,19 +100,19 @@ function* inRuns(items: readonly string[]): Iterable<readonly string[]> {
 }
 
 export interface FailedLogin {
-  /** The client's address; empty where the system no longer knows it. */
+  /** The client's address, or empty if the OS no longer knows it. */
   readonly host: string
   readonly listener: string
-  /** Absent: the Kafka protocol. */
+  /** The interface used. Defaults to the Kafka protocol. */
   readonly via?: Via
   /** A SASL mechanism, `TLS`, or `Basic` or `Bearer` over HTTP. */
   readonly mechanism?: string | undefined
-  /** Only a user that exists: an unknown name may be a password that was typed into the wrong field. */
+  /** Set only if the user exists, because an unknown name may be a password that was typed into the wrong field. */
   readonly user?: string | undefined
   readonly reason: string
 }
 
-/** Failed authentications, bounded: anybody who reaches a port can cause them. */
+/** Logs failed authentications with a rate limit, because anyone who can reach a port can cause them. */
 export class FailedLogins {
   readonly #log: SeldomLog
 
@@ -121,7 +121,7 @@ export class FailedLogins {
   }
 
   record(failed: FailedLogin): void {
-    // Without the reason, which may quote the client: one address must not be able to use up the bound.
+    // The key omits the reason, which may quote the client, so that one address cannot exhaust the rate limit.
     const key = JSON.stringify([failed.host, failed.listener, failed.user])
     this.#log.write('warn', key, 'authentication failed', failedLoginFields(failed))
   }

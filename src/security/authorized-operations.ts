@@ -1,10 +1,10 @@
-// What somebody may do with one resource, as Metadata, DescribeCluster and DescribeGroups tell it (KIP-430): a field in which bit n
-// stands for the operation of number n.
+// Computes the authorized operations of a resource for Metadata, DescribeCluster and DescribeGroups (KIP-430): a bit field in which
+// bit n represents the operation with code n.
 
 import { type Requester, type Authorizer, quietly } from './authorizer.ts'
 import { type AclResource, OPERATIONS_ON } from './rights.ts'
 
-/** Not asked for. */
+/** The value of `authorizedOperations` when the client did not request it. */
 export const NOT_REQUESTED = -2147483648
 
 export function authorizedOperations(

@@ -1,38 +1,38 @@
-// The one place where it is decided who may do what. Every request is asked for here, whichever way it came in.
+// The authorizer interface. Every request is authorized through it, whichever interface it arrived on.
 
 import type { Principal } from './principal.ts'
 import { type AclOperation, AclResource, CLUSTER_NAME } from './rights.ts'
 
-/** What a decision may depend on, beside what is to be done. */
+/** The identity and origin of a request, on which authorization may depend. */
 export interface Requester {
   readonly principal: Principal
-  /** Its address. */
+  /** The client's IP address. */
   readonly clientHost: string
-  /** Name of the listener that it came to; answers name other nodes by their listeners of that name. */
+  /** The listener that received the request. Responses give the addresses of other nodes' listeners with the same name. */
   readonly listener: string
-  /** For the audit log; absent: the Kafka protocol. */
+  /** The interface used, for the audit log. Defaults to the Kafka protocol. */
   readonly via?: Via
 }
 
 /** The interface that a request came through. `node`: a node acts on its own configuration. */
 export type Via = 'kafka' | 'http' | 'console' | 'node'
 
-/** Decides at once, in a time that a request with thousands of partitions can afford for each. */
+/** Makes synchronous authorization decisions, cheap enough to run for each of a request's thousands of partitions. */
 export interface Authorizer {
   allows(requester: Requester, operation: AclOperation, resource: AclResource, name: string): boolean
-  /** Whether there can be any resource of the type with which the requester may do it. */
+  /** Whether the requester may perform the operation on at least one resource of the type. */
   allowsAny(requester: Requester, operation: AclOperation, resource: AclResource): boolean
-  /** Decides the same and tells nobody of refusals (`quietly`); absent: nobody is told of any. */
+  /** A variant that makes the same decisions without logging denials (see `quietly`). Absent if this authorizer logs none. */
   readonly quiet?: Authorizer
 }
 
 /**
- * For questions that refuse nobody anything: what is left out of a list, what is told of the requester's rights, and whether there is
- * another right that is enough.
+ * Returns an authorizer that does not log denials. Use it for checks that do not fail a request: filtering a list, reporting
+ * authorized operations, or trying an alternative permission.
  */
 export const quietly = (authorizer: Authorizer): Authorizer => authorizer.quiet ?? authorizer
 
-/** There is no access control: whoever reaches the node may do everything. */
+/** The authorizer that is used when authorization is disabled. It allows everything. */
 export const ALLOWS_ALL: Authorizer = { allows: () => true, allowsAny: () => true }
 
 export function allowsOnCluster(authorizer: Authorizer, requester: Requester, operation: AclOperation): boolean {

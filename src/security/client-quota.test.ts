@@ -1,4 +1,4 @@
-// Which quota holds for a client, against the order that Kafka documents, and what can't be one.
+// Tests quota precedence against the order that Kafka documents, and quota validation.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -16,7 +16,7 @@ type Given = readonly (readonly [QuotaEntity, Readonly<Record<string, number>>])
 const tableOf = (given: Given) =>
   new Map(given.map(([entity, values]) => [quotaEntityKey(entity), { values: new Map(Object.entries(values)) }]))
 
-/** The paths of Kafka's documentation ("Quotas"), the first first. */
+/** The quota paths from Kafka's documentation ("Quotas"), highest precedence first. */
 const ORDER = `
 /config/users/<user>/clients/<client-id>
 /config/users/<user>/clients/<default>
@@ -40,7 +40,7 @@ function entityOf(path: string): QuotaEntity {
   }
 }
 
-test("of several quotas the first in Kafka's order holds, whatever comes after it", () => {
+test("of several matching quotas, the first in Kafka's order of precedence applies", () => {
   for (const first of ORDER.keys()) {
     const set = ORDER.slice(first).map((path, i) => [entityOf(path), { producer_byte_rate: first + i + 1 }] as const)
     // The order in which they were set does not matter.
@@ -52,7 +52,7 @@ test("of several quotas the first in Kafka's order holds, whatever comes after i
     )
     const own = entityOf(ORDER[first]!)
     assert.deepEqual(found[0]?.entity, own)
-    // Whoever the quota does not ask for does not share it.
+    // A quota is shared only by the entity types that it names.
     assert.deepEqual(found[0]?.sharedBy, {
       ...('user' in own ? { user: 'alice' } : {}),
       ...('client-id' in own ? { 'client-id': 'app' } : {}),
@@ -60,7 +60,7 @@ test("of several quotas the first in Kafka's order holds, whatever comes after i
   }
 })
 
-test('each kind of quota is looked for by itself; others have none of it', () => {
+test('each quota key is resolved independently, and does not apply to other clients', () => {
   const quotas = tableOf([
     [{ user: 'alice' }, { producer_byte_rate: 1 }],
     [{ 'client-id': null }, { producer_byte_rate: 2, consumer_byte_rate: 3 }],
@@ -76,7 +76,7 @@ test('each kind of quota is looked for by itself; others have none of it', () =>
 const parts = (entity: Readonly<Record<string, string | null>>) =>
   Object.entries(entity).map(([entityType, entityName]) => ({ entityType, entityName }))
 
-test('whom there can be no quotas for', () => {
+test('invalid quota entities are rejected', () => {
   const sound = [
     { user: 'a', 'client-id': null },
     { ip: '10.0.0.1' },
@@ -101,7 +101,7 @@ test('whom there can be no quotas for', () => {
   }
 })
 
-test('what can be no quota', () => {
+test('invalid quota values are rejected', () => {
   const user = { user: 'a' }
   const ip = { ip: null }
   assert.equal(quotaValueProblem(user, 'producer_byte_rate', 2 ** 62), undefined)
@@ -122,7 +122,7 @@ test('what can be no quota', () => {
   }
 })
 
-test('an address is one, however it is written', () => {
+test('different spellings of an IP address are normalized to one', () => {
   const same = ['0:0:0:0:0:0:0:1', '::1', '0::0001', '::1%lo'].map(quotaAddress)
   assert.deepEqual(new Set(same), new Set(['::1']))
   assert.equal(quotaAddress('::ffff:10.0.0.1'), '10.0.0.1')

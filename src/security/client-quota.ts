@@ -1,15 +1,15 @@
-// Quotas of clients: whom one is for, what it bounds, and which of several holds for a client (KIP-55, KIP-546, KIP-599, KIP-612).
+// Client quotas: their entities, their keys, and which of several applies to a client (KIP-55, KIP-546, KIP-599, KIP-612).
 
-/** As Kafka's protocol names them. */
+/** The quota entity types, as named in Kafka's protocol. */
 export type QuotaEntityType = 'user' | 'client-id' | 'ip'
 
-/** Whom a quota is for. Null stands for everybody who has none of their own; a type that is not there does not matter. */
+/** The entity that a quota applies to. A null name means the default entity of that type, and an absent type matches anything. */
 export type QuotaEntity = Readonly<Partial<Record<QuotaEntityType, string | null>>>
 
-/** How much of something a second, by the quota's name. */
+/** The per-second limits of one entity, keyed by quota name. */
 export type QuotaValues = ReadonlyMap<string, number>
 
-/** What is counted. Numbers of some are whole, up to what fits into Kafka's type. */
+/** The client quota keys. Those with `wholeMax` must be integers that fit Kafka's type. */
 const CLIENT_QUOTAS = {
   producer_byte_rate: { wholeMax: 2 ** 63 },
   consumer_byte_rate: { wholeMax: 2 ** 63 },
@@ -28,7 +28,7 @@ const NAME_LENGTH_MAX = 1000
 export const isQuotaEntityType = (type: string): type is QuotaEntityType =>
   type === 'user' || type === 'client-id' || type === 'ip'
 
-/** Why there can be no quotas for it; undefined: there can. */
+/** Returns an error message if the parts are not a valid quota entity. */
 export function quotaEntityProblem(
   parts: readonly { readonly entityType: string; readonly entityName: string | null }[],
 ): string | undefined {
@@ -46,7 +46,7 @@ export function quotaEntityProblem(
   return undefined
 }
 
-/** Why the quota can't be set; undefined: it can. */
+/** Returns an error message if the quota name or value is invalid for the entity. */
 export function quotaValueProblem(entity: QuotaEntity, name: string, value: number): string | undefined {
   const isClient = entity.ip === undefined
   const known: Readonly<Record<string, { readonly wholeMax?: number }>> = isClient ? CLIENT_QUOTAS : CONNECTION_QUOTAS
@@ -55,18 +55,18 @@ export function quotaValueProblem(entity: QuotaEntity, name: string, value: numb
     const whose = isClient ? 'users and client ids' : 'addresses'
     return `There is no quota "${name}" for ${whose}; the valid ones are ${Object.keys(known).join(', ')}`
   }
-  // What is no number may have lost its way to the controller.
+  // Reject NaN and infinities too, because they may not survive serialization to the controller.
   if (!Number.isFinite(value) || value <= 0) return `${name} must be greater than 0`
   if (quota.wholeMax === undefined) return undefined
   if (value > quota.wholeMax) return `${name} is too large`
   return value % 1 > FRACTION_MAX ? `${name} must be a whole number` : undefined
 }
 
-/** Names it in a map. */
+/** Returns a unique string for the entity, for use as a map key. */
 export const quotaEntityKey = (entity: QuotaEntity): string =>
   JSON.stringify({ user: entity.user, client: entity['client-id'], ip: entity.ip })
 
-/** One text for each address, however it is written. */
+/** Normalizes an IP address, so that all of its spellings map to the same quota. */
 export function quotaAddress(host: string): string {
   const plain = host.toLowerCase().replace(/^::ffff:(?=\d+\.)/, '')
   if (!plain.includes(':')) return plain
@@ -84,13 +84,13 @@ function isAddress(text: string): boolean {
 export interface QuotaInForce {
   readonly name: ClientQuotaName
   readonly value: number
-  /** Whose quota it is. */
+  /** The entity on which the quota is configured. */
   readonly entity: QuotaEntity
-  /** Who uses it up together: all connections of the user, of the client id, or of both. */
+  /** The connections that share the quota: all those of the user, of the client id, or of both. */
   readonly sharedBy: QuotaEntity
 }
 
-/** The quotas that hold for a client; of each name the first in Kafka's order. */
+/** Returns the quotas that apply to a client. For each quota name, the first match in Kafka's order of precedence wins. */
 export function quotasInForce(
   quotas: ReadonlyMap<string, { readonly values: QuotaValues }>,
   user: string,
@@ -112,7 +112,7 @@ export function quotasInForce(
   })
 }
 
-/** The most specific first. */
+/** The entities that can match a client, most specific first. */
 const inOrder = (user: string, clientId: string): readonly QuotaEntity[] => [
   { user, 'client-id': clientId },
   { user, 'client-id': null },

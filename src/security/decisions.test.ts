@@ -1,4 +1,4 @@
-// 100,000 decisions are those of Kafka's own authorizer, which `npm run compat -- access` has written down.
+// Compares 100,000 authorization decisions with those of Kafka's own authorizer, as recorded by `npm run compat -- access`.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -10,7 +10,7 @@ const kafka = readFileSync(join(import.meta.dirname, 'fixtures', 'kafka-4.3.0-de
   .trimEnd()
   .split('\n')
 
-test('who may do what is decided as by Kafka', () => {
+test("authorization decisions match Kafka's", () => {
   assert.equal(kafka.length, SCENARIOS)
   for (const [seed, wanted] of kafka.entries()) {
     assert.equal(packed(decisions(scenario(seed))), wanted, `scenario ${seed}`)

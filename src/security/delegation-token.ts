@@ -1,5 +1,5 @@
-// Delegation tokens (KIP-48): somebody gives others a token by which they log in under the same name, for a while, without the password.
-// Its secret follows from its id and a key that only the nodes have, so nothing of it is written down.
+// Delegation tokens (KIP-48) let their holder authenticate as the owner for a limited time, without the owner's password. A token's
+// secret is derived from its id and a key that only the nodes have, so the secret is never stored.
 
 import { createHmac } from 'node:crypto'
 import type { Principal } from './principal.ts'
@@ -14,32 +14,35 @@ import {
 
 export interface DelegationToken {
   readonly id: string
-  /** Under whose name it logs in. */
+  /** The principal that the token authenticates as. */
   readonly owner: Principal
-  /** Who had it made. */
+  /** The principal that requested the token. */
   readonly requester: Principal
-  /** Who may renew it and end it, beside the owner. */
+  /** The principals that may renew and expire the token, besides the owner. */
   readonly renewers: readonly Principal[]
-  /** By the wall clock, as all of its times. */
+  /** The issue time. All of a token's times are wall-clock milliseconds. */
   readonly madeMs: number
-  /** It is good until then, unless it is renewed. */
+  /** The expiry time, unless the token is renewed. */
   readonly expiresMs: number
-  /** It can't be renewed beyond. */
+  /** The end of the token's maximum lifetime, beyond which it cannot be renewed. */
   readonly endsMs: number
 }
 
 export const isSamePrincipal = (a: Principal, b: Principal): boolean => a.type === b.type && a.name === b.name
 
-/** Who may see it, renew it and end it without a further right. */
+/** Whether the principal is the owner or a renewer, and so may describe, renew and expire the token without an ACL. */
 export const belongsTo = ({ owner, renewers }: DelegationToken, somebody: Principal): boolean =>
   [owner, ...renewers].some((one) => isSamePrincipal(one, somebody))
 
-/** What a client shows that has the token: as Kafka computes it. */
+/** Derives a token's HMAC, the secret that its holder presents, as Kafka does. */
 export function tokenSecret(key: string, id: string): Uint8Array {
   return new Uint8Array(createHmac('sha512', key).update(id, 'utf8').digest())
 }
 
-/** Takes a millisecond or more. The password is the secret in base64, as Kafka's tools print it. */
+/**
+ * Derives a token's SCRAM credential, which takes a millisecond or more. The password is the secret in base64, as Kafka's tools print
+ * it.
+ */
 export function tokenCredential(mechanism: ScramMechanism, secret: Uint8Array): ScramCredential {
   const password = Buffer.from(secret).toString('base64')
   const salt = saltOf(createHmac('sha512', secret).update(`salt ${mechanism}`).digest())

@@ -1,30 +1,30 @@
-// ASN.1 in its distinguished encoding (X.690), as far as certificates and key stores need it.
+// A minimal ASN.1 DER parser (X.690), sufficient for certificates and keystores.
 
 export interface Der {
   readonly tag: number
   readonly content: Uint8Array
-  /** With its tag and length. */
+  /** The complete encoding, including tag and length. */
   readonly whole: Uint8Array
 }
 
-/** Bits of the first byte that say that a value consists of others, and that it is tagged by its place. */
+/** The tag bits for a constructed value and for the context-specific class. */
 const CONSTRUCTED = 0x20
 const BY_PLACE = 0x80
 
 export const DerTag = { integer: 0x02, octets: 0x04, objectId: 0x06, sequence: 0x30, set: 0x31 } as const
 
-/** The tag of what stands in place `n`; `plain`: it does not consist of other values. */
+/** Returns the context-specific tag `[n]`. `plain` means primitive rather than constructed. */
 export function placeTag(n: number, kind: 'constructed' | 'plain' = 'constructed'): number {
   return BY_PLACE | n | (kind === 'plain' ? 0 : CONSTRUCTED)
 }
 
-/** The values that follow one another in `bytes`. Throws SyntaxError. */
+/** Parses the consecutive DER values in `bytes`. Throws SyntaxError. */
 export function derValues(bytes: Uint8Array): readonly Der[] {
   const found: Der[] = []
   for (let at = 0; at < bytes.length;) {
     const tag = bytes[at]!
     const first = bytes[at + 1]
-    // Lengths that are told by an end mark, and tags of several bytes, are not distinguished encoding or not met here.
+    // Reject indefinite lengths, which are not DER, and multi-byte tags, which do not occur here.
     if (first === undefined || first === 0x80 || first > 0x84 || (tag & 0x1f) === 0x1f) {
       throw new SyntaxError('it is not valid DER')
     }
@@ -40,7 +40,7 @@ export function derValues(bytes: Uint8Array): readonly Der[] {
   return found
 }
 
-/** The values in a value. Throws SyntaxError where it is missing or has another tag. */
+/** Returns the children of a constructed value. Throws SyntaxError if the value is missing or has another tag. */
 export function partsOf(value: Der | undefined, tag: number = DerTag.sequence): readonly Der[] {
   return derValues(contentOf(value, tag))
 }
@@ -51,7 +51,7 @@ export function contentOf(value: Der | undefined, tag: number): Uint8Array {
   throw new SyntaxError(`an ASN.1 value of type ${tag} is missing`)
 }
 
-/** `1.2.840.113549.1.7.1` */
+/** Decodes an object identifier to dotted form, such as `1.2.840.113549.1.7.1`. */
 export function objectIdOf(value: Der | undefined): string {
   const numbers: number[] = []
   let number = 0
@@ -67,7 +67,7 @@ export function objectIdOf(value: Der | undefined): string {
   return numbers.join('.')
 }
 
-/** A small number, not below 0. */
+/** Decodes a small non-negative INTEGER. */
 export function integerOf(value: Der | undefined): number {
   return contentOf(value, DerTag.integer).reduce((sum, byte) => sum * 256 + byte, 0)
 }

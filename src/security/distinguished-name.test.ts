@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { subjectOf } from './distinguished-name.ts'
 
-test('names are those that Java makes of the same certificates', () => {
+test('distinguished names match those that Java produces for the same certificates', () => {
   const lines = readFileSync(join(import.meta.dirname, 'fixtures', 'subjects.tsv'), 'utf8')
   const rows = lines.trimEnd().split('\n')
   assert.ok(rows.length >= 6)

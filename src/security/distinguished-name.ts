@@ -1,9 +1,9 @@
-// The distinguished name of a certificate's subject as Java writes it (RFC 2253, X500Principal.getName), since Kafka's rules and access
-// lists hold it in that form: `CN=orders,OU=shop,O=Example\, Inc.,C=DE`.
+// Formats a certificate's subject as Java does (RFC 2253, X500Principal.getName), because Kafka's principal mapping rules and ACLs
+// use that form: `CN=orders,OU=shop,O=Example\, Inc.,C=DE`.
 
 import { type Der, derValues, DerTag, objectIdOf, partsOf, placeTag } from './der.ts'
 
-/** RFC 2253, 2.3. Every other type is written as its number, and its value in hexadecimal digits. */
+/** The attribute keywords of RFC 2253, 2.3. Any other type is written as its OID, with its value in hexadecimal. */
 const KEYWORDS: Readonly<Record<string, string>> = {
   '2.5.4.3': 'CN',
   '2.5.4.7': 'L',
@@ -19,13 +19,13 @@ const KEYWORDS: Readonly<Record<string, string>> = {
 /** UTF8String, PrintableString, TeletexString, IA5String, GeneralString, UniversalString, BMPString. */
 const TEXTS: ReadonlySet<number> = new Set([0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1c, 0x1e])
 
-/** `certificate` in DER. Throws SyntaxError. */
+/** Returns the subject's distinguished name from a DER certificate. Throws SyntaxError. */
 export function subjectOf(certificate: Uint8Array): string {
   const [whole] = derValues(certificate)
   const fields = partsOf(partsOf(whole)[0])
-  // The version stands first, but for certificates of version 1. Then: number, algorithm, issuer, validity, subject.
+  // The version comes first, except in v1 certificates. Then follow the serial number, algorithm, issuer, validity and subject.
   const subject = fields[fields[0]?.tag === placeTag(0) ? 5 : 4]
-  // The most significant part is last.
+  // RFC 2253 lists the components in reverse order, with the most significant last.
   return partsOf(subject)
     .toReversed()
     .map((part) => partsOf(part, DerTag.set).map(attributeText).join('+'))

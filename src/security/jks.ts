@@ -4,7 +4,7 @@ import { hash } from 'node:crypto'
 import { contentOf, DerTag, derValues, partsOf } from './der.ts'
 import { type Pkcs12, WrongPassword } from './pkcs12.ts'
 
-/** The store's password is right, and the one of its private key is not. */
+/** The keystore password is correct, but the private key password is not. */
 export class WrongKeyPassword extends Error {
   override readonly name = 'WrongKeyPassword'
 }
@@ -13,7 +13,7 @@ const VERSION = 2
 const PRIVATE_KEY_ENTRY = 1
 const CERTIFICATE_ENTRY = 2
 const DIGEST_BYTES = 20
-/** A constant of the format. */
+/** A constant defined by the JKS format. */
 const DIGEST_SALT = Buffer.from('Mighty Aphrodite')
 
 const sha1 = (...parts: readonly Uint8Array[]): Buffer => hash('sha1', Buffer.concat(parts), 'buffer')
@@ -31,7 +31,10 @@ export function readJks(bytes: Uint8Array, password: string, keyPassword?: strin
   return { certificates, keys: keyPassword === undefined ? [] : keys.map((key) => decrypted(key, keyPassword)) }
 }
 
-/** Used as a truststore, a key's entry trusts only its own certificate and not the issuers, as in Java. */
+/**
+ * Parses the entries. Without `withIssuers` (a truststore), a key entry yields only its own certificate and not its issuers, as in
+ * Java.
+ */
 function entriesOf(body: Buffer, withIssuers: boolean): Pkcs12 {
   let at = 4
   const take = (length: number): Buffer => {
@@ -62,7 +65,7 @@ function entriesOf(body: Buffer, withIssuers: boolean): Pkcs12 {
   return { certificates, keys }
 }
 
-/** The key lies between a salt and a checksum, XORed with a chain of digests that begins at the salt. */
+/** Decrypts a JKS private key. It lies between a salt and a checksum, XORed with a chain of SHA-1 digests that starts from the salt. */
 function decrypted(encryptedKeyInfo: Uint8Array, password: string): Uint8Array {
   const data = contentOf(partsOf(derValues(encryptedKeyInfo)[0])[1], DerTag.octets)
   const secret = utf16(password)

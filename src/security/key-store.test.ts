@@ -1,4 +1,4 @@
-// Stores of keytool and openssl (their password is in the tests) give the same certificate and key.
+// Checks that keystores made by keytool and openssl yield the same certificate and key. Their password is `PASSWORD`.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -14,7 +14,7 @@ const bytesOf = (name: string): Uint8Array => readFileSync(join(import.meta.dirn
 const store = (name: string, password = PASSWORD, type = ''): KeyStore => ({ bytes: bytesOf(name), type, password })
 const subjects = (pem: Uint8Array): string[] => certificatesIn(pem).map(subjectOf)
 
-test('a key and its chain, whoever packed them', () => {
+test('a key and its chain are read from keystores made by any tool', () => {
   const fromPem = identityOf(store('node.pem'), PASSWORD)
   assert.deepEqual(subjects(fromPem.certificates), [String.raw`CN=node-1,O=Example\, Inc.,C=DE`, 'CN=Test authority'])
   assert.equal(new Date(expiryMsOf(fromPem)).toISOString().slice(0, 7), '2126-11')
@@ -25,7 +25,7 @@ test('a key and its chain, whoever packed them', () => {
   assert.deepEqual(identityOf(store('key.jks', PASSWORD, 'jks'), 'key-password'), fromPem)
 })
 
-test('a certificate and its key in a file each', () => {
+test('a certificate and its key can be in separate files', () => {
   const whole = new TextDecoder().decode(bytesOf('node.pem'))
   const at = whole.indexOf('-----BEGIN ENCRYPTED PRIVATE KEY-----')
   const end = whole.indexOf('-----END ENCRYPTED PRIVATE KEY-----') + 35
@@ -48,12 +48,12 @@ test('a certificate and its key in a file each', () => {
     )
   const expected = identityOf(store('node.pem'), PASSWORD)
   assert.deepEqual(fromBoth(certificates, key), expected)
-  // A listener may have a store of its own, with its key in it.
+  // A listener may have its own keystore, whose key takes precedence over the separate key file.
   assert.deepEqual(fromBoth(bytesOf('node.pem'), Buffer.from('another')), expected)
   assert.throws(() => fromBoth(certificates, certificates), /contains no private key/)
 })
 
-test('authorities without a key', () => {
+test('a truststore yields its CA certificates without a key', () => {
   for (const name of ['keytool-trust.p12', 'openssl-trust.p12', 'trust.jks']) {
     assert.deepEqual(subjects(authoritiesOf(store(name))), ['CN=Test authority'], name)
   }
@@ -67,7 +67,7 @@ test("a JKS truststore does not trust the issuers of a key's certificate", () =>
   assert.deepEqual(subjects(authoritiesOf(store('key.jks'))), [own])
 })
 
-test('what can not be used says what to do', () => {
+test('the error for an unusable keystore says how to fix it', () => {
   const refusals: readonly (readonly [() => unknown, RegExp])[] = [
     [() => identityOf(store('key.jks'), ''), /set it as ssl\.key\.password/],
     [() => authoritiesOf(store('trust.jks', 'other')), /password is wrong/],
@@ -81,7 +81,7 @@ test('what can not be used says what to do', () => {
     [() => identityOf(store('node.pem'), 'other'), /does not decrypt its private key/],
   ]
   for (const [act, message] of refusals) assert.throws(act, { name: 'KeyStoreError', message })
-  // The certificate is new already, the key is not.
+  // The certificate has been rotated, but the key has not.
   const key = identityOf(store('node.pem'), PASSWORD).key
   const [, authority] = certificatesIn(bytesOf('node.pem'))
   const other = authoritiesOf({ ...store('keytool-trust.p12') })
@@ -89,7 +89,7 @@ test('what can not be used says what to do', () => {
   assert.throws(() => pemIdentity(other, key, ''), /matches none of its certificates/)
 })
 
-test('damaged stores are refused, wherever the damage is', () => {
+test('a corrupt keystore is rejected, wherever the corruption is', () => {
   const whole = bytesOf('keytool-key.p12')
   const stride = process.env['EXHAUSTIVE_TESTS'] === undefined ? 61 : 7
   for (let at = 0; at < whole.length; at += stride) {

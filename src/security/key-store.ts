@@ -1,5 +1,5 @@
-// Certificates and keys as people keep them for Kafka, made into what the network port takes. Nothing is read here: who has the bytes
-// gives them.
+// Converts Kafka-style keystores and truststores (PEM, PKCS#12, JKS) to the PEM that the network layer takes. This module does no
+// I/O; the caller supplies the bytes.
 
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { assert } from '../base/assert.ts'
@@ -11,13 +11,13 @@ import { type Pkcs12, readPkcs12, WrongPassword } from './pkcs12.ts'
 
 export interface KeyStore {
   readonly bytes: Uint8Array
-  /** As its setting says; empty: the content tells. */
+  /** The configured store type. If it is empty, the type is detected from the content. */
   readonly type: string
-  /** Of a PKCS#12 or JKS store. */
+  /** The password of a PKCS#12 or JKS store. */
   readonly password: string
 }
 
-/** What it holds can't be used; the message follows the name of the file and a colon, and says what to do. */
+/** A keystore or truststore is unusable. The message says how to fix it, and is meant to follow the file name and a colon. */
 export class KeyStoreError extends Error {
   override readonly name = 'KeyStoreError'
 }
@@ -25,8 +25,9 @@ export class KeyStoreError extends Error {
 type StoreKind = 'PEM' | 'PKCS12' | 'JKS'
 
 /**
- * `keyPassword` opens a key that is encrypted by itself. `separateKey` is a file in PEM that counts where the store has no key, so that a
- * listener with a store of its own may leave that of the node as it is. Throws KeyStoreError.
+ * Extracts the certificate chain and private key. `keyPassword` decrypts a separately encrypted key. `separateKey` is a PEM key that
+ * is used only if the store has none, so a listener with its own keystore need not override the node's key file. Throws
+ * KeyStoreError.
  */
 export function identityOf(store: KeyStore, keyPassword: string, separateKey?: Uint8Array): TlsIdentity {
   if (kindOf(store) === 'PEM') {
@@ -44,7 +45,7 @@ export function identityOf(store: KeyStore, keyPassword: string, separateKey?: U
 
 const holdsKey = (pem: Uint8Array): boolean => new TextDecoder().decode(pem).includes('PRIVATE KEY-----')
 
-/** From two texts in PEM, which may be one. Throws KeyStoreError. */
+/** Builds an identity from PEM certificates and a PEM key, which may be the same text. Throws KeyStoreError. */
 export function pemIdentity(certificates: Uint8Array, key: Uint8Array, keyPassword: string): TlsIdentity {
   const text = new TextDecoder().decode(key)
   const found = /-----BEGIN ([A-Z ]*)PRIVATE KEY-----([^]*?)-----END \1PRIVATE KEY-----/.exec(text)
@@ -54,22 +55,22 @@ export function pemIdentity(certificates: Uint8Array, key: Uint8Array, keyPasswo
   return identity(certificatesIn(certificates), privateKey(broken(found), keyPassword))
 }
 
-/** In lines, as a key must be: who sets it in one line has blanks between them, or nothing. */
+/** Restores the line breaks of a PEM key, because a key set on one config line has spaces instead, or no separators. */
 function broken([whole, kind = '', body = '']: readonly string[]): string {
-  // With headers, where the breaks mean something.
+  // Leave a key with PEM headers unchanged, because its line breaks are significant.
   if (whole === undefined || body.includes(':')) return whole ?? ''
   const lines = body.replaceAll(/\s/g, '').match(/.{1,64}/g) ?? []
   return [`-----BEGIN ${kind}PRIVATE KEY-----`, ...lines, `-----END ${kind}PRIVATE KEY-----`].join('\n')
 }
 
-/** The certificates of authorities, in PEM. Throws KeyStoreError. */
+/** Returns a truststore's CA certificates as PEM. Throws KeyStoreError. */
 export function authoritiesOf(store: KeyStore): Uint8Array {
   const certificates = kindOf(store) === 'PEM' ? certificatesIn(store.bytes) : unpacked(store).certificates
   if (certificates.length === 0) throw new KeyStoreError('it contains no certificate')
   return pemOf(certificates.map(certificate))
 }
 
-/** Until when the node's own certificate holds, in ms since 1970. */
+/** Returns the expiry time of the node's own certificate, in milliseconds since 1970. */
 export function expiryMsOf({ certificates }: TlsIdentity): number {
   const [own] = certificatesIn(certificates)
   // As OpenSSL writes it: `Sep  3 21:40:37 2031 GMT`.
@@ -91,10 +92,10 @@ function kindOf({ bytes, type }: KeyStore): StoreKind {
         '-importkeystore -srckeystore OLD -destkeystore NEW.p12 -deststoretype PKCS12',
     )
   }
-  // A sequence begins with this byte, and no text does.
+  // A DER SEQUENCE with a long-form length begins with these bytes, and PEM text does not.
   const isDer = first === 0x30 && second !== undefined && second >= 0x80
   const found: StoreKind = isDer ? 'PKCS12' : first === 0xfe && second === 0xed ? 'JKS' : 'PEM'
-  // Java, too, opens both of its formats under either name.
+  // Like Java, accept PKCS#12 and JKS files under either type name.
   const names = found === 'PEM' ? ['', 'PEM'] : ['', 'PKCS12', 'JKS']
   if (names.includes(type.toUpperCase())) return found
   throw new KeyStoreError(`it is not ${type}; it looks like ${found}`)
@@ -145,7 +146,7 @@ function certificate(der: Uint8Array): X509Certificate {
   }
 }
 
-/** The certificate of the key first, then whoever signed each, whatever their order was. */
+/** Builds the identity with its chain in order, regardless of the input order: the key's certificate first, then each issuer. */
 function identity(ders: readonly Uint8Array[], key: KeyObject): TlsIdentity {
   const all = ders.map(certificate)
   const own = all.find((one) => one.checkPrivateKey(key))
@@ -171,9 +172,9 @@ function pemOf(certificates: readonly X509Certificate[]): Uint8Array {
   return Buffer.from(certificates.map(String).join(''))
 }
 
-/** Tells whether the certificate is valid for a host name. */
+/** Returns a function that checks whether the certificate is valid for a host name. */
 export function hostCheckOf({ certificates }: TlsIdentity): (host: string) => boolean {
   const certificate = new X509Certificate(certificates)
-  // OpenSSL reads a leading dot as "any name below".
+  // Reject a leading dot, which OpenSSL would treat as matching any subdomain.
   return (host) => /^\w[\w.-]*$/.test(host) && certificate.checkHost(host) !== undefined
 }

@@ -1,4 +1,4 @@
-// A link's problems reveal no name that the principal may not describe.
+// Checks that a link's problems reveal no name that the principal may not describe.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,4 @@
-// Which of a link's problems a principal may see.
+// Filters a cluster link's reported problems to those that a principal may see.
 
 import type { ReportedProblem } from '../base/link-report.ts'
 import { AclOperation, AclResource, CLUSTER_NAME, SUBJECT_RESOURCE_PREFIX } from './rights.ts'

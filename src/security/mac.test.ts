@@ -4,7 +4,7 @@ import { MAC_BYTES, equalMacs, hmacSha256 } from './mac.ts'
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 
-test('HMAC-SHA256 as in RFC 4231, test case 2, whole and in parts', () => {
+test('HMAC-SHA256 matches RFC 4231, test case 2, in one piece and in parts', () => {
   const expected = '5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843'
   const whole = hmacSha256(bytes('Jefe'), [bytes('what do ya want for nothing?')])
   const parts = hmacSha256(bytes('Jefe'), [bytes('what do ya want '), bytes('for nothing?')])
@@ -13,7 +13,7 @@ test('HMAC-SHA256 as in RFC 4231, test case 2, whole and in parts', () => {
   assert.equal(whole.byteLength, MAC_BYTES)
 })
 
-test('macs are equal when every byte is; another length is another mac', () => {
+test('MACs are equal only if they have the same length and bytes', () => {
   const mac = hmacSha256(bytes('k'), [bytes('m')])
   assert.equal(equalMacs(mac, mac.slice()), true)
   assert.equal(equalMacs(mac, mac.subarray(1)), false)

@@ -1,4 +1,4 @@
-// What rules allow and deny one principal at one host, as sets of operations: bit n stands for the operation of number n.
+// The operations that ACLs allow and deny for one principal and host, as bit sets in which bit n represents the operation with code n.
 
 import { type AclBinding, ALL_OPERATIONS, Permission } from './acl-binding.ts'
 import { AclOperation } from './rights.ts'
@@ -10,7 +10,7 @@ export interface RuledOperations {
 
 export const NO_OPERATIONS: RuledOperations = { allowed: 0, denied: 0 }
 
-/** What rules say of an operation. Several of them are joined as bits. */
+/** The result of evaluating ACLs for an operation. Results of several ACLs are combined with bitwise OR. */
 export const Ruling = { none: 0, allowed: 1, denied: 2 } as const
 export type Ruling = (typeof Ruling)[keyof typeof Ruling]
 
@@ -20,13 +20,13 @@ const setOf = (...operations: readonly number[]): number => operations.reduce((s
 
 const { read, write, alter, describe, describeConfigs, alterConfigs } = AclOperation
 
-/** Who may do one of these may do the operation, too. Who is denied one of them is not denied the operation. */
+/** For each operation, the operations whose Allow ACLs imply it. Deny ACLs imply nothing. */
 const IMPLIED_BY: Readonly<Record<number, number>> = {
   [describe]: setOf(read, write, AclOperation.delete, alter),
   [describeConfigs]: setOf(alterConfigs),
 }
 
-/** By operation: a rule that allows one of these allows it. */
+/** For each operation, the set of operations whose Allow ACLs allow it. */
 const ALLOWED_BY: readonly number[] = Array.from(
   { length: OPERATIONS_END },
   (_, operation) => setOf(operation, ALL_OPERATIONS) | (IMPLIED_BY[operation] ?? 0),
@@ -52,7 +52,7 @@ export function isRuledBy(
   return (operations[sideOf(permission)] & (1 << operation)) !== 0
 }
 
-/** Undefined: nothing is left. */
+/** Returns the sets with one ACL added (`isThere`) or removed, or undefined if they become empty. */
 export function changedOperations(
   operations: RuledOperations,
   { operation, permission }: Pick<AclBinding, 'operation' | 'permission'>,

@@ -1,16 +1,16 @@
-// PKCS#12 stores (RFC 7292), with and without a key: as keytool, openssl and others write them. Node.js reads only those with a key.
+// Reads PKCS#12 stores (RFC 7292) from keytool, openssl and other tools, with or without a key. Node.js reads only those with a key.
 
 import { createDecipheriv, createHmac, hash, pbkdf2Sync } from 'node:crypto'
 import { contentOf, type Der, derValues, DerTag, integerOf, objectIdOf, partsOf, placeTag } from './der.ts'
 
 export interface Pkcs12 {
-  /** In DER, in their order. */
+  /** The certificates in DER, in store order. */
   readonly certificates: readonly Uint8Array[]
-  /** PKCS#8, in DER. */
+  /** The private keys in PKCS#8 DER. */
   readonly keys: readonly Uint8Array[]
 }
 
-/** The password is another one. */
+/** The keystore password is wrong. */
 export class WrongPassword extends Error {
   override readonly name = 'WrongPassword'
 }
@@ -38,7 +38,7 @@ const HASHES: Readonly<Record<string, HashFacts>> = {
 }
 const SHA1: HashFacts = { name: 'sha1', blockBytes: 64 }
 
-/** Of PBKDF2. */
+/** The HMAC algorithms of PBKDF2, by OID. */
 const HMACS: Readonly<Record<string, string>> = {
   '1.2.840.113549.2.7': 'sha1',
   '1.2.840.113549.2.9': 'sha256',
@@ -52,10 +52,10 @@ const CIPHERS: Readonly<Record<string, { readonly name: string; readonly keyByte
   '1.2.840.113549.3.7': { name: 'des-ede3-cbc', keyBytes: 24 },
 }
 
-/** Above it, a file would hold up the node for seconds. */
+/** A higher iteration count would block the node for seconds. */
 const ITERATIONS_MAX = 5_000_000
 
-/** Throws WrongPassword, and SyntaxError where the store is damaged or of a kind that is not read. */
+/** Throws WrongPassword, or SyntaxError if the store is corrupt or of an unsupported kind. */
 export function readPkcs12(bytes: Uint8Array, password: string): Pkcs12 {
   const [, authSafe, mac] = partsOf(derValues(bytes)[0])
   const safes = dataOf(authSafe)
@@ -90,18 +90,18 @@ function takeBag(
       return
     }
     default:
-    // Lists of revoked certificates and secret keys have no use here.
+    // Ignore CRLs and secret keys.
   }
 }
 
-/** Of a ContentInfo that is not encrypted. */
+/** Returns the content of an unencrypted ContentInfo. */
 function dataOf(info: Der | undefined): Uint8Array {
   const [type, held] = partsOf(info)
   if (objectIdOf(type) !== Id.data) throw new SyntaxError('it is signed with a key, not a password')
   return contentOf(partsOf(held, placeTag(0))[0], DerTag.octets)
 }
 
-/** Of one that is. */
+/** Decrypts the content of an encrypted ContentInfo. */
 function opened(info: Der, password: string): Uint8Array {
   const [type, held] = partsOf(info)
   if (objectIdOf(type) !== Id.encryptedData) {
@@ -178,15 +178,15 @@ function checkMac(mac: Der, content: Uint8Array, password: string): void {
     salt: contentOf(salt, DerTag.octets),
   })
   const actual = createHmac(facts.name, key).update(content).digest()
-  // Nobody who could measure how long this takes chooses what is compared.
+  // A constant-time comparison is unnecessary, because no attacker who could time it controls the input.
   if (Buffer.compare(actual, expectedBytes) !== 0) throw new WrongPassword('the password does not decrypt it')
 }
 
-/** RFC 7292, appendix B.2. */
+/** The PKCS#12 key derivation function (RFC 7292, appendix B.2). */
 function derivedKey(
   { name, blockBytes }: HashFacts,
   options: {
-    /** 1: a key, 2: where a cipher begins, 3: a key for a MAC. */
+    /** What to derive: 1 for an encryption key, 2 for an IV, 3 for a MAC key. */
     readonly purpose: number
     readonly password: string
     readonly salt: Uint8Array
@@ -207,14 +207,14 @@ function derivedKey(
   return new Uint8Array(Buffer.concat(made).subarray(0, length))
 }
 
-/** As often as it takes to fill whole blocks. */
+/** Repeats `bytes` to fill a whole number of blocks. */
 function repeated(bytes: Uint8Array, blockBytes: number): Buffer {
   const filled = Buffer.alloc(Math.ceil(bytes.length / blockBytes) * blockBytes)
   for (let i = 0; i < filled.length; i++) filled[i] = bytes[i % bytes.length]!
   return filled
 }
 
-/** To every block, as one number, `summand` and 1. */
+/** Adds `summand` + 1 to each block in place, treating both as big-endian integers. */
 function addToBlocks(blocks: Buffer, summand: Uint8Array): void {
   for (let end = blocks.length; end > 0; end -= summand.length) {
     let carry = 1

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { Prng } from '../env/sim/prng.ts'
 import { PrefixTable } from './prefix-table.ts'
 
-test('it holds what a map holds, in order, and finds every prefix of a name, the longest first', () => {
+test('the table behaves like a sorted map, and finds every prefix of a name, longest first', () => {
   const prng = new Prng('prefixes')
   const text = (): string => Array.from({ length: 1 + prng.below(7) }, () => 'abc'[prng.below(3)]).join('')
   const map = new Map<string, number>()
@@ -24,7 +24,7 @@ test('it holds what a map holds, in order, and finds every prefix of a name, the
       assert.equal(table.get(name), map.get(name))
     }
   }
-  // It grows to several blocks, and is emptied again.
+  // The table grows to several blocks and is then emptied again.
   for (const share of [10, 8, 5, 2, 0]) {
     for (let i = 0; i < 2_000; i++) {
       const prefix = text()

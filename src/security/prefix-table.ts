@@ -1,5 +1,5 @@
-// Values by prefixes of names, sorted, so that those of a name are found without a look at the others. It never changes; a change gives
-// another one. The entries lie in blocks, of which a change copies one: a node that starts makes tens of thousands of changes.
+// An immutable sorted map keyed by name prefix, which finds the prefixes of a name without a full scan. Entries are stored in blocks
+// and an update copies only one, because a starting node applies tens of thousands of updates.
 
 import { partitionPoint } from '../base/binary-search.ts'
 
@@ -13,7 +13,7 @@ type Block<V> = readonly Entry<V>[]
 const BLOCK_MAX = 256
 
 export class PrefixTable<V> {
-  /** By the code units of the prefixes. None is empty. */
+  /** Sorted by the UTF-16 code units of the prefixes. No block is empty. */
   readonly #blocks: readonly Block<V>[]
   readonly size: number
 
@@ -63,8 +63,8 @@ export class PrefixTable<V> {
   }
 
   /**
-   * Calls back for each prefix of the name, the longest first. Whatever lies between a prefix of the name and the name begins with that
-   * prefix, too: so the next one is no longer than what the last entry that was looked at has in common with the name.
+   * Calls `callback` for each stored prefix of `name`, longest first. Every key that sorts between a prefix of the name and the name
+   * itself starts with that prefix, so the next match is no longer than the common prefix of the name and the last entry visited.
    */
   forEachOf(name: string, callback: (value: V) => void): void {
     let rest = name
@@ -79,7 +79,7 @@ export class PrefixTable<V> {
     }
   }
 
-  /** The last entry whose prefix is not after the text. */
+  /** Returns the last entry whose prefix sorts at or before `text`. */
   #upTo(text: string): Entry<V> | undefined {
     const block = this.#blocks[lastUpTo(this.#blocks, text, firstOf)]
     return block?.[lastUpTo(block, text, prefixOf)]
@@ -89,7 +89,7 @@ export class PrefixTable<V> {
 const prefixOf = ({ prefix }: Entry<unknown>): string => prefix
 const firstOf = (block: Block<unknown>): string => block[0]!.prefix
 
-/** Where the last of the sorted items lies whose key is not after the text; -1: there is none. */
+/** Returns the index of the last sorted item whose key is at or before `text`, or -1 if there is none. */
 function lastUpTo<T>(items: readonly T[], text: string, keyOf: (item: T) => string): number {
   return partitionPoint(items.length, (i) => keyOf(items[i]!) <= text) - 1
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { PrincipalMapping } from './principal-mapping.ts'
 
-/** What becomes of a name: `is` another one, `none` where no rule fits, or the rules are `refused`. */
+/** Maps a name. The outcome is `is` with the mapped name, `none` if no rule matches, or `refused` if the rules are invalid. */
 function outcome(rules: string, name: string): string {
   try {
     const mapped = PrincipalMapping.parse(rules).nameOf(name)
@@ -15,8 +15,8 @@ function outcome(rules: string, name: string): string {
   }
 }
 
-/** Random rules and what the SslPrincipalMapper of Kafka 4.3.0 makes of them. */
-test('rules do what they do in Kafka', () => {
+/** Random rules, with the results of Kafka 4.3.0's SslPrincipalMapper. */
+test('mapping rules give the same results as in Kafka', () => {
   const lines = readFileSync(join(import.meta.dirname, 'fixtures', 'mapping-rules.tsv'), 'utf8')
   const rows = lines.trimEnd().split('\n')
   assert.ok(rows.length > 200)
@@ -26,7 +26,7 @@ test('rules do what they do in Kafka', () => {
   }
 })
 
-test('rules that can not work say why', () => {
+test('invalid rules are rejected with the reason', () => {
   assert.throws(() => PrincipalMapping.parse('RULE:CN=(/x/'), /not a valid regular expression/)
   assert.throws(() => PrincipalMapping.parse('RULE:CN=(.*)/$2/'), /refers to \$2, but .* 1 groups/)
   assert.throws(() => PrincipalMapping.parse('DEFAULT,CN=x'), /"CN=x" does not begin with a rule/)

@@ -1,10 +1,11 @@
-// Kafka's `ssl.principal.mapping.rules`: how the distinguished name of a certificate becomes the name of a user. A rule is DEFAULT, which
-// takes the name as it is, or `RULE:pattern/replacement/`, which may end with L or U. The first rule that fits the whole name counts.
+// Implements Kafka's `ssl.principal.mapping.rules`, which map a certificate's distinguished name to a user name. A rule is DEFAULT,
+// which keeps the name, or `RULE:pattern/replacement/`, optionally followed by L or U. The first rule that matches the whole name
+// applies.
 
 import { messageOfError } from '../base/error-text.ts'
 
 interface MappingRule {
-  /** Undefined: the rule takes every name as it is. */
+  /** Undefined for DEFAULT, which matches every name and keeps it unchanged. */
   readonly pattern: RegExp | undefined
   readonly replacement: string
   readonly letters: '' | 'L' | 'U'
@@ -39,7 +40,7 @@ export class PrincipalMapping {
     return new PrincipalMapping(rules.length === 0 ? [AS_IT_IS] : rules)
   }
 
-  /** Undefined where no rule fits: nobody knows then who that is. */
+  /** Returns the user name, or undefined if no rule matches, in which case the client cannot be identified. */
   nameOf(distinguishedName: string): string | undefined {
     for (const { pattern, replacement, letters } of this.#rules) {
       if (pattern === undefined) return distinguishedName
@@ -52,11 +53,11 @@ export class PrincipalMapping {
   }
 }
 
-/** A slash that belongs to the pattern or the replacement stands after a backslash. */
+/** A slash inside the pattern or the replacement must be escaped with a backslash. */
 const RULE = /^(?:DEFAULT|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?))\s*(?:,\s*|$)/su
 const AS_IT_IS: MappingRule = { pattern: undefined, replacement: '', letters: '' }
 
-/** Without the flag `u`, with which a backslash may not stand before every character, as in Java's patterns it may. */
+/** Compiles a rule's pattern. It omits the `u` flag, which would forbid backslash escapes that Java's patterns allow. */
 function compiled(pattern: string, replacement: string): RegExp {
   let groups: number
   try {
@@ -71,13 +72,16 @@ function compiled(pattern: string, replacement: string): RegExp {
   return new RegExp(pattern, 'g')
 }
 
-/** What a call of a replacer is given: the match, its groups, and then where it is. */
+/** Extracts the match and its groups from a replacer's arguments, in which they precede the numeric offset. */
 function groupsOf(found: readonly unknown[]): readonly string[] {
   const end = found.findIndex((one) => typeof one === 'number')
   return found.slice(0, end).map((group) => (typeof group === 'string' ? group : ''))
 }
 
-/** `$1` is the first group, as many digits as name one; a backslash takes the next character as it is. */
+/**
+ * Expands a replacement like Java: `$1` is the first group, using as many digits as name a group, and a backslash escapes the next
+ * character.
+ */
 function expanded(replacement: string, groups: readonly string[]): string {
   return replacement.replaceAll(/\\(.)|\$(\d+)/gsu, (whole, literal?: string, digits = '') => {
     if (literal !== undefined) return literal

@@ -1,22 +1,22 @@
-// Who asks, as Kafka names it: a type and a name, written `User:alice`.
+// The identity of a requester, as in Kafka's KafkaPrincipal: a type and a name, written `User:alice`.
 
 export interface Principal {
-  /** `User` for whoever comes from outside, however it showed who it is. */
+  /** `User` for external clients, however they authenticated. */
   readonly type: string
   readonly name: string
-  /** It logged in with a delegation token, which may not make others. */
+  /** Set if the client authenticated with a delegation token, in which case it may not create further tokens. */
   readonly isByToken?: true
 }
 
-/** Whoever did not have to show who it is. */
+/** The principal of a client that did not have to authenticate. */
 export const ANONYMOUS: Principal = { type: 'User', name: 'ANONYMOUS' }
 
-/** Whoever sends the token of the HTTP API. No user can have the same name, since it is of another type. */
+/** The principal of a client that presents the HTTP API token. Its distinct type prevents a clash with any user name. */
 export const TOKEN_BEARER: Principal = { type: 'Token', name: 'http' }
 
 /**
- * A node of the cluster, which asks for what it needs to answer others. It shows who it is by the way that it comes: whoever logs in is a
- * `User`, whatever name it has.
+ * The principal of a cluster node that makes internal requests on behalf of clients. A client cannot impersonate it, because it is
+ * determined by how the request arrives, and an authenticated client is always of type `User`.
  */
 export function nodePrincipal(nodeId: number): Principal {
   return { type: NODE, name: String(nodeId) }
@@ -25,7 +25,7 @@ const NODE = 'Node'
 
 export const isNodePrincipal = ({ type }: Principal): boolean => type === NODE
 
-/** As access rules and log lines write it. */
+/** Formats a principal as `Type:name`, as in ACLs and log lines. */
 export function principalText({ type, name }: Principal): string {
   return `${type}:${name}`
 }

@@ -1,5 +1,5 @@
-// What there is to be allowed: Kafka's operations on Kafka's types of resources, under the numbers that the protocol gives them
-// (AclOperation, ResourceType and AclEntry of Apache Kafka).
+// Kafka's ACL operations and resource types with their protocol codes (Kafka's AclOperation, ResourceType and AclEntry), and the type
+// that declares the permissions that a request needs.
 
 export const AclOperation = {
   read: 3,
@@ -20,7 +20,7 @@ export type AclOperation = (typeof AclOperation)[keyof typeof AclOperation]
 export const AclResource = { topic: 2, group: 3, cluster: 4, transactionalId: 5, delegationToken: 6, user: 7 } as const
 export type AclResource = (typeof AclResource)[keyof typeof AclResource]
 
-/** The one resource of the type `cluster` has this name in access rules. */
+/** The name of the single `cluster` resource in ACLs. */
 export const CLUSTER_NAME = 'kafka-cluster'
 
 /** Kafka's tools know no resource type for subjects, so a subject is the topic resource with this prefix, which no topic name has. */
@@ -29,7 +29,7 @@ export const SUBJECT_RESOURCE_PREFIX = '/subjects/'
 const { read, write, create, alter, describe, clusterAction } = AclOperation
 const { delete: remove, describeConfigs, alterConfigs, idempotentWrite } = AclOperation
 
-/** What can be done with a resource of each type. */
+/** The operations that apply to each resource type. */
 export const OPERATIONS_ON: { readonly [Type in AclResource]: readonly AclOperation[] } = {
   [AclResource.topic]: [read, write, create, remove, alter, describe, describeConfigs, alterConfigs],
   [AclResource.group]: [read, remove, describe, describeConfigs, alterConfigs],
@@ -40,15 +40,15 @@ export const OPERATIONS_ON: { readonly [Type in AclResource]: readonly AclOperat
 }
 
 /**
- * What the requester of a request must be allowed to do, as data. Nothing of it decides by itself: whoever serves the request asks the
- * authorizer, and a test compares what is asked with what is said here.
+ * Declares the permissions that a request needs. It enforces nothing: the handler calls the authorizer, and a test compares those
+ * calls with this declaration.
  */
 export type Needs =
-  /** Whoever reaches the node may ask. */
+  /** No permission is required. */
   | 'nothing'
-  /** This on the cluster, or the request is refused as a whole, before anybody looks at what it says. */
+  /** This operation on the cluster is required. Without it, the whole request is rejected before it is processed. */
   | { readonly request: AclOperation }
-  /** These on what the request names or would be told of, which is refused or left out one by one. */
+  /** These operations are required per resource. Each unauthorized resource gets an error or is omitted from the response. */
   | { readonly each: NeedsOfEach }
 
 export interface NeedsOfEach {
@@ -56,8 +56,8 @@ export interface NeedsOfEach {
   readonly group?: readonly AclOperation[]
   readonly transactionalId?: readonly AclOperation[]
   readonly delegationToken?: readonly AclOperation[]
-  /** Named as `principalText` writes them. */
+  /** User resources are named in the format of `principalText`. */
   readonly user?: readonly AclOperation[]
-  /** Where a right on the whole cluster stands for one on each of them, or comes with the answer. */
+  /** Cluster operations that substitute for the per-resource ones, or that are reported in the response. */
   readonly cluster?: readonly AclOperation[]
 }

@@ -1,4 +1,5 @@
-// Addresses as access rules have them, which is as Java writes them: of IPv6, all eight groups. `::1` never met a rule in Kafka.
+// Normalizes a client address to the form that ACLs use, which is Java's: IPv6 with all eight groups. In Kafka, an ACL for `::1`
+// never matches.
 
 const GROUPS = 8
 

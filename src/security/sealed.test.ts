@@ -1,4 +1,4 @@
-// Secrets under a key: opened by the same text alone, for the same thing alone, and not after a change.
+// Checks that sealed secrets open only with the same passphrase and context, and only if they are unmodified.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import { SEAL_RANDOM_BYTES, Sealer, WrongKey } from './sealed.ts'
 const content = new TextEncoder().encode('what users log in by')
 const random = (first: number): Uint8Array => new Uint8Array(SEAL_RANDOM_BYTES).fill(first)
 
-test('what was sealed is opened with the same text, by another process too', () => {
+test('sealed data opens with the same passphrase, even in another process', () => {
   const sealer = new Sealer('a text')
   const [one, other] = [1, 2].map((first) => sealer.seal(content, 'a cluster', random(first)))
   assert.notDeepEqual(one, other)
@@ -17,7 +17,7 @@ test('what was sealed is opened with the same text, by another process too', () 
   }
 })
 
-test('another text, another thing, and changed or missing bytes open nothing', () => {
+test('a wrong passphrase, a wrong context, and modified or truncated bytes all fail to open', () => {
   const sealer = new Sealer('a text')
   const sealed = sealer.seal(content, 'a cluster', random(1))
   assert.throws(() => new Sealer('another text').open(sealed, 'a cluster'), WrongKey)

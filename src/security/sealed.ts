@@ -1,5 +1,5 @@
-// Secrets that are kept where others may read: AES-256-GCM under a key that comes from a text which the operator keeps. Pure, as all of
-// this room is: whoever seals brings what must be random.
+// Encrypts secrets that are stored where others may read them, using AES-256-GCM with a key derived from an operator's passphrase.
+// Like the rest of this module it is pure, so the caller supplies the randomness.
 //
 //   u8 version (1) · salt (16) · nonce (12) · encrypted · tag (16)
 
@@ -13,20 +13,20 @@ const TAG_BYTES = 16
 const KEY_BYTES = 32
 const HEAD_BYTES = 1 + SALT_BYTES + NONCE_BYTES
 export const SEAL_RANDOM_BYTES = SALT_BYTES + NONCE_BYTES
-/** About a tenth of a second and 32 MB: the text may be a password that somebody thought of. */
+/** Key derivation takes about 0.1 s and 32 MB, because the passphrase may be a weak, human-chosen one. */
 const SCRYPT = { N: 2 ** 15, r: 8, p: 1, maxmem: 64 * 1024 * 1024 }
 
-/** The text is another one, or the bytes are damaged: nobody can tell which. */
+/** The passphrase is wrong or the data is corrupt. The two cases cannot be distinguished. */
 export class WrongKey extends Error {
   override readonly name = 'WrongKey'
 }
 
-/** Seals and opens under one text. */
+/** Encrypts and decrypts secrets with one passphrase. */
 export class Sealer {
   readonly #text: string
-  /** Of all that this one seals. */
+  /** The salt that this instance uses for everything that it seals. */
   #salt: Uint8Array | undefined
-  /** To make one takes long. */
+  /** The last derived key, cached because scrypt is slow. */
   #lastKey: { readonly salt: string; readonly key: Uint8Array } | undefined
 
   constructor(text: string) {
@@ -35,8 +35,8 @@ export class Sealer {
   }
 
   /**
-   * `about` must be given again to open it: what was sealed for one thing is not taken for another. `random`: SEAL_RANDOM_BYTES, never
-   * the same twice.
+   * Encrypts `content`. `about` is associated data that `open` must be given too, so that a secret cannot be used in another context.
+   * `random` must be `SEAL_RANDOM_BYTES` fresh random bytes.
    */
   seal(content: Uint8Array, about: string, random: Uint8Array): Uint8Array {
     assert(random.length === SEAL_RANDOM_BYTES, () => `${random.length} random bytes`)

@@ -1,13 +1,13 @@
-// Kafka's settings of key stores and trust stores, which nodes and clients share: which files they name, and what those hold.
+// Interprets Kafka's keystore and truststore settings for both nodes and clients: which files they refer to, and what those contain.
 
 import { STORE_LOCATIONS } from '../base/config/encryption-configs.ts'
 import type { TlsIdentity, TlsVersion } from '../env/tls.ts'
 import { authoritiesOf, identityOf, KeyStoreError, pemIdentity } from './key-store.ts'
 
-/** Text of a setting by its name; empty where it is not set. */
+/** Returns the value of a setting by name, or an empty string if it is not set. */
 export type SettingText = (name: string) => string
 
-/** Content of the files that the settings name, by path. */
+/** The contents of the files that the settings refer to, keyed by path. */
 export type FilesRead = ReadonlyMap<string, Uint8Array>
 
 const KEY_STORE = 'ssl.keystore.location'
@@ -18,7 +18,7 @@ export function storeFiles(text: SettingText): readonly string[] {
   return STORE_LOCATIONS.map(text).filter((path) => path !== '')
 }
 
-/** Undefined where none is set. Throws KeyStoreError. */
+/** Returns the configured certificate chain and private key, or undefined if none is set. Throws KeyStoreError. */
 export function identityFrom(text: SettingText, files: FilesRead): TlsIdentity | undefined {
   const path = text(KEY_STORE)
   const chain = text('ssl.keystore.certificate.chain')
@@ -37,7 +37,7 @@ export function identityFrom(text: SettingText, files: FilesRead): TlsIdentity |
   return named(path, () => identityOf({ bytes, type, password }, keyPassword, files.get(text(KEY_FILE))))
 }
 
-/** Certificates in PEM; undefined where none are set. Throws KeyStoreError. */
+/** Returns the configured CA certificates as PEM, or undefined if none are set. Throws KeyStoreError. */
 export function authoritiesFrom(text: SettingText, files: FilesRead): Uint8Array | undefined {
   const path = text(TRUST_STORE)
   const given = text('ssl.truststore.certificates')
@@ -56,7 +56,7 @@ export function authoritiesFrom(text: SettingText, files: FilesRead): Uint8Array
   return named(path, () => authoritiesOf({ bytes, type, password }))
 }
 
-/** Undefined where the setting is not there; what it names and is not known is left out. */
+/** Returns the TLS versions in `ssl.enabled.protocols`, ignoring unknown ones. Undefined if it is not set. */
 export function versionsFrom(text: SettingText): readonly TlsVersion[] | undefined {
   const given = text('ssl.enabled.protocols')
   if (given === '') return undefined

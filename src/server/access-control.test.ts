@@ -27,12 +27,12 @@ function controlled(rules: AclIndex | undefined, configs: Readonly<Record<string
   return { authorizer, clock, lines: log.lines, reads }
 }
 
-test('without an authorizer everybody may do everything', () => {
+test('without an authorizer, every request is allowed', () => {
   const { authorizer } = controlled(AclIndex.EMPTY, { 'authorizer.class.name': '' })
   assert.equal(authorizer, ALLOWS_ALL)
 })
 
-test('until the rules are known, superusers and nodes alone are let in', () => {
+test('until the ACLs are loaded, only superusers and nodes are allowed', () => {
   const { authorizer, reads } = controlled(undefined, {
     'super.users': 'User:CN=a,O=b; User:admin',
     'allow.everyone.if.no.acl.found': 'true',
@@ -45,7 +45,7 @@ test('until the rules are known, superusers and nodes alone are let in', () => {
   assert.equal(authorizer.allows(node, AclOperation.alter, AclResource.cluster, 'c'), true)
 })
 
-test('a refusal is logged once a minute, and what refuses nobody never', () => {
+test('a denial is logged once a minute, and checks that reject no request are never logged', () => {
   const { authorizer, clock, lines, reads } = controlled(AclIndex.EMPTY)
   quietly(authorizer).allows(requesterOf('a'), AclOperation.read, AclResource.topic, 't')
   assert.equal(lines.length, 0)

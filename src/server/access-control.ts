@@ -1,4 +1,4 @@
-// The authorizer that a node's configs ask for.
+// Creates the authorizer that the node's configs specify.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { superusersIn } from '../base/config/superusers.ts'
@@ -11,7 +11,7 @@ import { ALLOWS_ALL, type Authorizer } from '../security/authorizer.ts'
 import { principalText } from '../security/principal.ts'
 import { type AccessRefusal, AclAuthorizer } from '../security/acl-authorizer.ts'
 
-/** `rules`: undefined until the node knows them. */
+/** `rules` returns undefined until the node has loaded the ACLs. */
 export function accessControl(
   config: BrokerConfigs,
   env: Pick<Env, 'clock' | 'log'>,

@@ -1,5 +1,5 @@
-// The node's HTTP port, open from the first moment of its start: it is alive long before it is ready, and says what it
-// waits for.
+// The node's HTTP server. It opens at the very start, so that it reports liveness, and what the node is waiting for, long before the
+// node is ready.
 
 import type { Here } from '../admin/api/here.ts'
 import type { NodeQuotas } from '../admin/api/quota-meter.ts'
@@ -35,7 +35,7 @@ interface Shown {
   readonly readiness: (when?: ReadyWhen) => Readiness
 }
 
-/** Where HTTP is off, there is nothing behind it. */
+/** If HTTP is off, this opens no port and only tracks readiness. */
 export class AdminHttp {
   readonly address: NetAddress | undefined
   readonly #state: State
@@ -112,7 +112,7 @@ export class AdminHttp {
     }
   }
 
-  /** For whoever runs the node: what `/readyz` says also where HTTP is off. */
+  /** The addresses and readiness that `Chronik` exposes. Readiness is available even if HTTP is off. */
   get shown(): Shown {
     return {
       http: this.address,
@@ -121,17 +121,17 @@ export class AdminHttp {
     }
   }
 
-  /** Not yet, or no longer; the reason is asked for whenever somebody wants to know. */
+  /** Marks the node as not ready. `reason` is evaluated on each query. */
   notReady(reason: () => string): void {
     this.#state.readiness = () => ({ ready: false, reason: reason() })
   }
 
-  /** Not yet, and it takes others for that. */
+  /** Marks the node as not ready because it is waiting for other nodes. */
   waitsForNodes(reason: () => string): void {
     this.#state.readiness = () => ({ ready: false, reason: reason(), waitsForNodes: true })
   }
 
-  /** The node waits for its cluster; operators may have to accept loss before it can go on (decision 0023). */
+  /** Serves the data loss API while the node waits for its cluster, because it may not start until a loss is accepted (decision 0023). */
   async offer(losses: LossAdmin): Promise<void> {
     if (this.#listener === undefined) return
     const { hereBeforeServing } = await import('../admin/api/here.ts')
@@ -142,7 +142,7 @@ export class AdminHttp {
     this.#state.here = () => Promise.resolve(here)
   }
 
-  /** The node serves, as long as `readiness` says so, and operators may look at its cluster and change it. */
+  /** Enables the full admin API. From now on, `readiness` determines whether the node is ready. */
   serve(
     options: WatchingOptions & Omit<KafkaAccessOptions, 'watching' | 'reports' | 'registry'> & ServedBy,
     readiness: (when?: ReadyWhen) => Readiness,
@@ -162,7 +162,7 @@ export class AdminHttp {
     const reports = new ChaosReports(options.env.disk, this.#state.reportsDirectory)
     let loading: Promise<NodeKafkaAccess> | undefined
     this.#state.here = async () => {
-      // A node that nobody asks does without a client.
+      // Load the Kafka client lazily, on the first API request.
       loading ??= import('./kafka-access.ts').then(
         (module) => new module.NodeKafkaAccess({ ...options, watching, reports, registry: broker.registry }),
       )
@@ -171,13 +171,13 @@ export class AdminHttp {
     }
     this.#leave = async () => {
       watching.close()
-      // Where it could not be loaded, whoever asked was told, and there is nothing to close.
+      // If loading failed, the request already got the error, and there is nothing to close.
       const kafka = await loading?.catch(() => undefined)
       kafka?.close()
     }
   }
 
-  /** The node stops: from here on there is health alone. */
+  /** Called when the node stops. Disables the API, but keeps serving health checks. */
   async leave(): Promise<void> {
     this.notReady(() => 'stopping')
     this.#state.here = undefined
@@ -199,7 +199,7 @@ const READY = {
 }
 
 interface State {
-  /** A console shows this node's statistics: its own, or that of shard 0. */
+  /** Whether a console can show this node's statistics: its own console, or that of shard 0. */
   readonly isWatched: boolean
   readonly timers: Timers
   readonly reportsDirectory: string | undefined
@@ -214,7 +214,7 @@ interface State {
 interface HttpParts {
   readonly env: Env
   readonly metrics: Metrics
-  /** Configs of the start. */
+  /** The static configs. */
   readonly given: ConfigTexts
   readonly authorizer: Authorizer
   readonly certificates: NodeCertificates
@@ -242,7 +242,7 @@ function callersOf(
 
 const LOG_INTERVAL_MS = 1_000
 
-/** Of connections that could not be encrypted, as listeners log them. */
+/** Logs failed TLS handshakes in the same form as the Kafka listeners. */
 function refusalLog({ clock, log }: Env): (client: string, reason: string) => void {
   const quiet = new QuietLog({ clock, log, intervalMs: LOG_INTERVAL_MS })
   return (client, reason) =>
@@ -252,7 +252,7 @@ function refusalLog({ clock, log }: Env): (client: string, reason: string) => vo
     })
 }
 
-/** Names under which the node may be asked: those that it listens on, or gives to others. */
+/** The host names that HTTP requests may use: those that the node listens on or advertises. */
 function namesOf(options: ChronikOptions, httpHost: string): ReadonlySet<string> {
   const { listeners = [], cluster } = options
   const names = [

@@ -1,5 +1,5 @@
-// The audit trail: the lines of the log with `event=access` also go to a topic, as JSON. Nobody ever waits for that. What can't be written
-// for too long, or is more than there is room for, is dropped and counted.
+// Copies log lines with `event=access` to the audit topic, as JSON, without ever blocking the caller. Lines that time out or overflow
+// the buffer are dropped and counted.
 
 import { WatchedLogger } from '../admin/watch/event-log.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
@@ -9,12 +9,12 @@ import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Clock, LogFields, Logger } from '../env/env.ts'
 import type { NodeClientOptions } from './node-client.ts'
 
-/** Before the node serves. */
+/** The number of lines that are buffered before the node serves. */
 const EARLY_MAX = 1_000
 const BUFFER_BYTES = 4 * 1024 * 1024
 const DELIVERY_MS_MAX = 600_000
 const LINGER_MS = 100
-/** When the node stops. */
+/** How long to wait for a flush when the node stops. */
 const FLUSH_MS_MAX = 1_000
 
 interface Open {
@@ -23,7 +23,7 @@ interface Open {
 }
 
 export interface AuditTrailOptions {
-  /** Empty: there is none. */
+  /** The audit topic. Empty disables the audit trail. */
   readonly topic: string
   readonly nodeId: number
   readonly clock: Clock
@@ -47,13 +47,13 @@ export class AuditTrail {
     })
   }
 
-  /** A logger that does what the given one does, and passes on what belongs here. */
+  /** Wraps a logger so that its audit lines also go to the audit topic. */
   watch(log: Logger): Logger {
     if (this.#options.topic === '') return log
     return new WatchedLogger(log, {}, (_level, message, fields) => this.#take(message, fields))
   }
 
-  /** The node serves. Resolves with what ends the trail. */
+  /** Starts producing. Call it once the node serves. Resolves with a function that flushes and closes the trail. */
   async open(options: NodeClientOptions & { readonly controller: MetadataView }): Promise<() => Promise<void>> {
     const { topic } = this.#options
     if (topic === '') return () => Promise.resolve()
@@ -85,7 +85,7 @@ export class AuditTrail {
   }
 }
 
-/** A node without an audit trail does without a client. */
+/** Loads the client lazily, because a node without an audit trail does not need it. */
 async function openClient(options: NodeClientOptions): Promise<Open> {
   const { NodeClient } = await import('./node-client.ts')
   const { Producer } = await import('../client/producer/producer.ts')

@@ -1,5 +1,5 @@
-// The composition root: one node put together from its parts, for the command line, for programs that embed it, and for the
-// simulator. Everything it needs of the world comes through `env`.
+// The composition root, which assembles one node for the CLI, embedding programs and the simulator. All access to the environment
+// goes through `env`.
 
 import { type ConfigTexts, resolveBrokerConfigs } from '../base/config/resolve.ts'
 import { KNOWN_LEVELS } from '../base/format-level.ts'
@@ -52,7 +52,7 @@ import { ownNetwork } from './own-names.ts'
 import { checkNodeId, openStorage } from './own-storage.ts'
 import { advertise, type NodeListener, register } from './registering.ts'
 
-/** Programs that embed a node name the type of its listeners. */
+/** Re-exported for programs that embed a node. */
 export type { NodeListener }
 
 interface Parts {
@@ -74,7 +74,7 @@ interface Parts {
   readonly closing: Closing
 }
 
-/** Others take over what this node leads before it stops; what is not taken then is elected. */
+/** How long a stopping node spends transferring its leaderships. The remaining partitions hold elections. */
 const LEAVE_MS_MAX = 1_000
 
 /** A running node. */
@@ -86,7 +86,7 @@ export class Chronik {
    */
   readonly removed: Promise<void>
   readonly listeners: readonly NodeListener[]
-  /** Undefined where HTTP is off. */
+  /** Undefined if HTTP is off. */
   readonly http: { readonly host: string; readonly port: number } | undefined
   /** The schema registry's own port; undefined without `chronik.schema.registry.address`. */
   readonly registryAddress: { readonly host: string; readonly port: number } | undefined
@@ -94,15 +94,15 @@ export class Chronik {
   readonly registry: Pick<Broker['registry'], 'answer' | 'resolve'>
   readonly clusterId: string
   readonly dataDir: string
-  /** What operators see of the cluster and tell it to do. */
+  /** The cluster administration interface. */
   readonly admin: ClusterAdmin
-  /** What they may have to accept as lost. */
+  /** Lists and accepts data loss. */
   readonly losses: LossAdmin
-  /** What `/metrics` tells. */
+  /** The metrics that `/metrics` serves. */
   readonly metrics: Metrics
-  /** Whether it can serve clients, as `/readyz` says it. */
+  /** Whether the node can serve clients, as reported by `/readyz`. */
   readonly readiness: (when?: ReadyWhen) => Readiness
-  /** Undefined where the node has no object store. */
+  /** Undefined if the node has no object store. */
   readonly tiers: TierAdmin | undefined
   readonly #leaving: ControlledShutdown | undefined
   readonly #closing: Closing
@@ -134,8 +134,8 @@ export class Chronik {
   }
 
   /**
-   * Starts a node; resolves when it serves. Fails with OptionsError, NodeRemovedError, NetError where a port can't be taken, or
-   * DiskError or FormatError where the data directory can't be used; nothing is left open then.
+   * Starts a node, and resolves when it serves. Fails with OptionsError, NodeRemovedError, NetError if a port cannot be bound, or
+   * DiskError or FormatError if the data directory is unusable. A failed start leaves nothing open.
    */
   static async start(options: ChronikOptions = {}): Promise<Chronik> {
     const given = checkOptions(options)
@@ -154,14 +154,14 @@ export class Chronik {
   }
 
   /**
-   * Before `stop`, where the process was told to end: resolves when the other nodes can do without this one, or
-   * `chronik.stop.wait.ms` have passed. The node serves meanwhile, and `onWaiting` is told for what it waits.
+   * Controlled shutdown, to be called before `stop`. Resolves when the cluster no longer needs this node, or after
+   * `chronik.stop.wait.ms`. The node keeps serving meanwhile, and reports what it is waiting for to `onWaiting`.
    */
   async leave(onWaiting?: (waitsFor: string) => void): Promise<void> {
     await this.#leaving?.run(onWaiting)
   }
 
-  /** Answers what is in work, makes everything durable, frees ports and the data directory. Idempotent. */
+  /** Completes in-flight requests, makes all data durable, and releases the ports and the data directory. Idempotent. */
   stop(): Promise<void> {
     this.#stopping ??= this.#stop()
     return this.#stopping
@@ -173,14 +173,14 @@ export class Chronik {
   }
 }
 
-/** What stays the same when a start begins again under another identity. */
+/** The inputs that stay the same when startup begins again under a new identity. */
 interface StartBasis {
   readonly world: Env
   readonly dataDir: string
   readonly given: ConfigTexts
 }
 
-/** The first half of a start: HTTP, storage, and the node's place in its cluster. */
+/** The first half of startup: opens HTTP and storage, and founds or joins the cluster. */
 async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Closing) {
   const { world, dataDir, given } = basis
   const { nodeId, options, file, isJoining } = await identify(asked, world, dataDir)
@@ -376,7 +376,7 @@ function newBroker(
   })
 }
 
-/** A node that knows no controller is cut off from the majority: its metadata may be old, and nothing can be changed. */
+/** A node without a known controller is cut off from the majority, so its metadata may be stale and cannot be changed. */
 function readiness({ controllerId }: MetadataView, once: OnceInSync | undefined): Readiness {
   if (controllerId !== undefined) return once?.readiness() ?? { ready: true }
   return { ready: false, reason: 'no controller is known: a majority of the nodes is down or unreachable' }
@@ -387,7 +387,7 @@ const auditTrail = (
   parts: Omit<ConstructorParameters<typeof AuditTrail>[0], 'topic'>,
 ): AuditTrail => new AuditTrail({ topic, ...parts })
 
-/** What the node logs is remembered for the cluster's timeline. */
+/** Wraps the environment to record log lines as cluster events and, in a cluster, to wait for the node's host name before listening. */
 function watched(
   world: Env,
   { cluster }: ChronikOptions,

@@ -1,22 +1,22 @@
-// Parts that were opened, to be closed in the reverse order, whether a start went through or broke off in between.
+// A stack of opened components, which are closed in reverse order after a normal stop or a failed start.
 
 export class Closing {
   readonly #steps: { readonly name: string; readonly close: () => Promise<void> | void }[] = []
-  /** A run waits for the one before it, so that the order holds. */
+  /** Each run waits for the previous one, which preserves the closing order. */
   #running: Promise<unknown> | undefined
 
   add(name: string, close: () => Promise<void> | void): void {
     this.#steps.push({ name, close })
   }
 
-  /** For `run`: the parts that are open at this moment. */
+  /** Returns a position that `run` can unwind to. */
   mark(): number {
     return this.#steps.length
   }
 
   /**
-   * Closes everything that was added after `mark`, once, also what comes after a part that fails to close. Returns the first
-   * failure; the others are named in its message.
+   * Closes everything that was added after `mark`, exactly once, and continues after failures. Returns an error that names every
+   * failure and has the first as its cause, or undefined.
    */
   run(mark = 0): Promise<Error | undefined> {
     const running = this.#running?.then(() => this.#close(mark)) ?? this.#close(mark)

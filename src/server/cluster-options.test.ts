@@ -1,4 +1,4 @@
-// A list of peers that can't work is refused before anything is opened, with what to do.
+// Tests that an invalid peer list is rejected with advice, before anything is opened.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -15,7 +15,7 @@ const secret = 's'.repeat(16)
 const problem = (some: Partial<ClusterOptions>, nodeId = 1) =>
   clusterProblem(nodeId, { raft: here, peers: three, ...some })
 
-test('lists that work', () => {
+test('valid peer lists are accepted', () => {
   assert.equal(problem({}), undefined)
   assert.equal(problem({ peers: [peer(1)] }), undefined)
   assert.equal(problem({ peers: [1, 2, 3, 4, 5, 6, 7].map((id) => peer(id)) }), undefined)
@@ -25,7 +25,7 @@ test('lists that work', () => {
   assert.equal(problem({ peers: remote, raft: { host: 'a', port: 9192 }, secret }), undefined)
 })
 
-test('lists that do not', () => {
+test('invalid peer lists are rejected', () => {
   const refused = (some: Partial<ClusterOptions>, message: RegExp, nodeId = 1): void =>
     assert.match(problem(some, nodeId) ?? 'accepted', message)
   refused({ peers: [] }, /1 to 7 nodes, and this list has 0/)
@@ -48,13 +48,13 @@ test('lists that do not', () => {
   refused({ secret: 'short' }, /has 5 characters and needs at least 16/)
 })
 
-test('an even number works, with a warning', () => {
+test('an even number of peers is accepted with a warning', () => {
   assert.deepEqual(clusterWarnings({ raft: here, peers: three }), [])
   const [warning] = clusterWarnings({ raft: here, peers: three.slice(0, 2) })
   assert.match(warning ?? '', /2 nodes tolerate the loss of 0, no more than a cluster of 1 does; .* loss of 1/)
 })
 
-test('a missing secret is a warning where clients are authenticated, and so is a weak one', () => {
+test('a weak secret causes a warning, and so does a missing one if clients are authenticated', () => {
   const cluster = { raft: here, peers: three }
   assert.match(clusterWarnings(cluster, true).join(), /has no cluster secret/)
   const warnings = (secret: string): string => clusterWarnings({ ...cluster, secret }, true).join()
@@ -77,7 +77,7 @@ test('a missing secret is a warning where clients are authenticated, and so is a
   }
 })
 
-test('a program that embeds a node hears the same', () => {
+test('a program that embeds a node gets the same errors', () => {
   const cluster = { raft: here, peers: three }
   assert.throws(
     () => checkOptions({ nodeId: 4, cluster }),
@@ -86,7 +86,7 @@ test('a program that embeds a node hears the same', () => {
   assert.throws(() => checkOptions({ config: { 'broker.rack': 'a' } }), /give it as rack/)
 })
 
-test('one address is for one purpose', () => {
+test('one address cannot serve two purposes', () => {
   const cluster = { raft: here, peers: [peer(1)] }
   const kafka = { name: 'A', host: '127.0.0.1', port: 9192 }
   const refused = (options: Parameters<typeof checkOptions>[0], message: RegExp) =>
@@ -97,7 +97,7 @@ test('one address is for one purpose', () => {
   checkOptions({ cluster, listeners: [free], http: { host: '127.0.0.1', port: 0 } })
 })
 
-test('the list as it is written', () => {
+test('the text form of the peer list', () => {
   assert.equal(peersText([peer(1), peer(2, '::1', 5)]), '1@127.0.0.1:9192,2@[::1]:5')
 })
 

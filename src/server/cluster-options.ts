@@ -1,5 +1,5 @@
-// How a node founds or joins a cluster, and which options for that can work. The list of founders is the same on every founder (law R6):
-// a cluster forms only when all of them are empty and agree on it.
+// The options for founding or joining a cluster, and their validation. Every founder must have the same list of founders (law R6). A
+// cluster forms only when all of them are empty and agree on that list.
 
 import { asNodeId } from '../base/brand.ts'
 import { hostPort, isLoopback, isWildcard } from '../base/hosts.ts'
@@ -32,21 +32,21 @@ export interface ClusterOptions {
    * have the same options: a node that `peers` lists, by its id or else by its address, is that founder, and any other node joins.
    */
   readonly join?: readonly RaftAddress[]
-  /** Shared by all nodes; a peer that does not prove that it knows it is refused. Needed unless all is loopback. */
+  /** Shared by all nodes. A peer that cannot prove that it knows the secret is rejected. Required unless all addresses are loopback. */
   readonly secret?: string
   /**
-   * This node's data directory of that name is lost for good: the one that it is started with, which is empty, takes its place. The
-   * name is in the message with which an empty directory is refused. Without effect once that has happened. Several with commas: those
-   * of other nodes mean nothing here.
+   * The id of this node's permanently lost data directory, which the current, empty directory replaces. The id appears in the error
+   * that rejects an empty directory. It has no effect after the replacement. Several ids may be separated by commas; those of other
+   * nodes are ignored.
    */
   readonly lostDirectory?: string
 }
 
-/** All founders vote on the cluster's metadata at first. */
+/** The maximum number of founders, all of which start as metadata voters. */
 export const PEERS_MAX = 7
 export const SECRET_LENGTH_MIN = 16
 
-/** This node's entry in `peers`: by its id if one is given, otherwise by its address. Undefined: it is no founder. */
+/** Finds this node's entry in `peers`, by id if one is given and otherwise by address. Returns undefined if it is not a founder. */
 export function founderOf(
   nodeId: number | undefined,
   { raft, advertisedRaft, peers = [], join }: Omit<ClusterOptions, 'secret' | 'lostDirectory'>,
@@ -67,7 +67,7 @@ export function raftAddressOf(nodeId: number | undefined, cluster: ClusterOption
 export const foundersOf = ({ peers = [] }: ClusterOptions): PeerAddress[] =>
   peers.map(({ nodeId, host, port }) => ({ nodeId: asNodeId(nodeId), host, port }))
 
-/** What is wrong with the options of a cluster and what to do about it; undefined where nothing is. */
+/** Returns what is wrong with the cluster options and how to fix it, or undefined if they are valid. */
 export function clusterProblem(nodeId: number | undefined, cluster: ClusterOptions): string | undefined {
   return (
     (cluster.peers && (listProblem(cluster.peers) ?? founderProblem(nodeId, cluster))) ??
@@ -200,7 +200,7 @@ export function secretWeakness(secret: string): string | undefined {
   )
 }
 
-/** What is worth encrypting on the way to clients is so between nodes, too. */
+/** With `auto`, nodes prefer TLS between each other if any client listener uses TLS. */
 export function clusterEncryption(
   given: Encryption | 'auto',
   listeners: readonly { readonly securityProtocol?: SecurityProtocol }[],
@@ -210,7 +210,7 @@ export function clusterEncryption(
   return encrypted ? 'preferred' : 'accepted'
 }
 
-/** What works, but probably is not meant. `isSecured`: the node authenticates or authorizes its clients. */
+/** Warns about valid options that are probably unintended. `isSecured` is true if the node authenticates or authorizes clients. */
 export function clusterWarnings({ peers = [], join, secret }: ClusterOptions, isSecured = false): string[] {
   const count = peers.length
   const even =
@@ -226,7 +226,7 @@ export function clusterWarnings({ peers = [], join, secret }: ClusterOptions, is
   ].filter((warning) => warning !== undefined)
 }
 
-/** As `--peers` takes them. */
+/** Formats peers in the syntax of `--peers`. */
 export function peersText(peers: readonly ClusterPeer[]): string {
   return peers.map((peer) => `${peer.nodeId}@${hostPort(peer)}`).join(',')
 }

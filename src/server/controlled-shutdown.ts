@@ -1,5 +1,5 @@
-// How a node leaves its cluster where `chronik.stop.wait.ms` is set: it goes on serving until the others can do without it, and has them
-// take over what it leads. So whoever stops nodes, one or several, needs to know nothing of the cluster.
+// Controlled shutdown, enabled by `chronik.stop.wait.ms`. The node keeps serving until the cluster no longer needs it, and transfers
+// its leaderships. An operator can therefore stop one or several nodes without knowing the state of the cluster.
 
 import type { NodeId } from '../base/brand.ts'
 import type { Clock, Logger, Timers } from '../env/env.ts'
@@ -12,14 +12,14 @@ import { allGoAfterMs, goesAfterMs, type Need, needInEachSet, type Others } from
 import { type MachineStop, StopStage } from './shard.ts'
 
 const LOOK_MS = 250
-/** A node with very many replicas looks at them for no more than this share of its time. */
+/** A node with many replicas spends at most this fraction of its time checking them. */
 const LOOKING_SHARE = 0.2
-/** Where the whole cluster is being stopped, each node has heard of it by then. */
+/** No warning is logged this early, because during a full cluster shutdown every node is signalled within this time. */
 const SILENT_MS = 1_000
 const SAY_MS = 30_000
-/** A process that stood still has not seen what was so all the time: no more than that counts between two looks. */
+/** At most this much time between two checks counts as observed, because a paused process has not watched the cluster. */
 const SEEN_MS_MAX = 1_000
-/** Nodes of builds that don't say whom they reach have found one that came back by then. */
+/** Nodes whose builds do not report reachability are assumed to have reconnected to a restarted node within this time. */
 const NOTICED_MS = 10_000
 
 export interface LeavingOptions extends HeldBy {
@@ -27,13 +27,13 @@ export interface LeavingOptions extends HeldBy {
   readonly node: HeldBy['node'] & Pick<MultiRaft, 'cluster' | 'leave' | 'transfers'>
   readonly waitMs: number
   readonly closing: Closing
-  /** The node is a shard, and stops together with the others of its machine. */
+  /** Set if the node is a shard, which stops together with the other shards of its machine. */
   readonly machine?: MachineStop | undefined
 }
 
-/** What one look at the cluster came to. */
+/** The result of one check of the cluster. */
 interface Look {
-  /** How long it must have been so before the node goes; undefined: it is needed. */
+  /** How long this state must last before the node may stop. Undefined if the node is needed. */
   readonly goesAfterMs: number | undefined
   readonly waitsFor: string
 }
@@ -49,7 +49,7 @@ export class ControlledShutdown {
     this.#options = options
   }
 
-  /** Undefined: the node is to stop at once. */
+  /** Returns undefined if controlled shutdown is disabled, so that the node stops immediately. */
   static of(node: Omit<LeavingOptions, 'waitMs'>, waitMs: number): ControlledShutdown | undefined {
     if (waitMs === 0) return undefined
     const leaving = new ControlledShutdown({ ...node, waitMs })
@@ -57,7 +57,7 @@ export class ControlledShutdown {
     return leaving
   }
 
-  /** Resolves when the node may stop, or is being stopped. `onWaiting` is told for what it waits, when that changes. */
+  /** Resolves when the node may stop, or is being stopped. Calls `onWaiting` whenever the reason for waiting changes. */
   run(onWaiting = this.#onWaiting): Promise<void> {
     this.#onWaiting = onWaiting
     this.#running ??= this.#run()
@@ -70,7 +70,7 @@ export class ControlledShutdown {
     const turn = node.cluster.stopOrder.begin()
     if (machine !== undefined) node.cluster.stopOrder.postpone(await machine.agreeOnTurn(turn))
     let lookedMs = this.#nowMs
-    /** For how long nobody has needed it; undefined: somebody does. */
+    /** How long the node has not been needed. Undefined while it is needed. */
     let spareMs: number | undefined
     for (let handedOver = false; ;) {
       await node.cluster.stopOrder.exchange()
@@ -86,13 +86,13 @@ export class ControlledShutdown {
       const stage: StopStage = machine?.agreeOnStage(own) ?? own
       if (stage === StopStage.HANDED_OVER) return
       if (stage === StopStage.SPARE && !handedOver) {
-        // What happened meanwhile may have changed everything, so it looks once more.
+        // The cluster may change during the handover, so check again afterwards.
         await this.#handOver(untilMs)
         handedOver = true
         continue
       }
       if (stage === StopStage.NEEDED && handedOver) {
-        // Perhaps nobody else can lead: another node has gone since, and this one has the most records.
+        // Become eligible to lead again. If another node has since gone and this one has the longest log, no other replica can lead.
         node.cluster.stay()
         handedOver = false
       }
@@ -139,7 +139,7 @@ export class ControlledShutdown {
     }
   }
 
-  /** For people, why the peer is not counted on; undefined: it is. */
+  /** Returns a human-readable reason why the peer cannot be relied on, or undefined if it can. */
   #whyNot(peer: NodeId): string | undefined {
     const { cluster } = this.#options.node
     const { stopOrder } = cluster
@@ -147,7 +147,7 @@ export class ControlledShutdown {
     if (stopOrder.goesFirst(peer)) return 'stops first'
     if (!cluster.isLeaderEligible(peer)) return 'has a full or stalled disk, or is stopping'
     const isFresh = this.#nowMs - (cluster.upSinceMs(peer) ?? 0) < NOTICED_MS
-    // They are to go on together. And whoever leads knows only of those whom it reaches what they lack.
+    // The remaining nodes must reach each other. Also, a leader knows the lag only of followers that it reaches.
     for (const other of cluster.peers) {
       if (other === peer || !cluster.isUp(other)) continue
       const reaches = stopOrder.reaches(other, peer) ?? !isFresh
@@ -166,7 +166,7 @@ export class ControlledShutdown {
     return need
   }
 
-  /** As long as that gets it anywhere. */
+  /** Transfers leaderships for as long as that makes progress. */
   async #handOver(untilMs: number): Promise<void> {
     const { node } = this.#options
     for (let before = Infinity; ;) {
@@ -195,7 +195,7 @@ export class ControlledShutdown {
   }
 }
 
-/** For people: which nodes would have to be there, and why they are not. */
+/** Builds a human-readable description of the nodes that the shutdown waits for, and why. */
 class Missing {
   readonly #whyNot: (node: NodeId) => string | undefined
   readonly #reasons = new Map<NodeId, string>()

@@ -1,4 +1,4 @@
-// Which ports of a node encrypt, and how long their certificates are good.
+// Loads the certificates of the node's TLS ports, and reports their expiry as a metric.
 
 import { listenerConfigText, ownListenerConfigText } from '../base/config/listener-configs.ts'
 import type { ConfigTexts } from '../base/config/resolve.ts'
@@ -8,13 +8,13 @@ import type { Closing } from './closing.ts'
 import type { CertificatesEnv, ListenerCertificates } from './listener-certificates.ts'
 import { type ChronikOptions, type ListenerOptions, OptionsError } from './options.ts'
 
-/** What settings, metrics and logs call the port of HTTP. */
+/** The listener name of the HTTP port in configs, metrics and logs. */
 const HTTP = 'http'
 
 export interface NodeCertificates {
-  /** Of all listeners that encrypt. */
+  /** The certificates of all TLS listeners. */
   readonly listeners: readonly ListenerCertificates[]
-  /** Undefined: HTTP is off, or the node has no certificate for it. */
+  /** Undefined if HTTP is off or has no certificate. */
   readonly http: ListenerCertificates | undefined
 }
 
@@ -22,7 +22,7 @@ export async function nodeCertificates(node: {
   readonly env: CertificatesEnv
   readonly listeners: readonly ListenerOptions[]
   readonly http: Pick<ChronikOptions, 'http' | 'httpEncryption'>
-  /** Configs of the start. */
+  /** The static configs. */
   readonly given: ConfigTexts
   readonly metrics: Metrics
   readonly closing: Closing
@@ -48,7 +48,7 @@ export async function nodeCertificates(node: {
   return { listeners, http }
 }
 
-/** Where the node has a certificate, callers may use it. */
+/** HTTPS is offered whenever the node has a certificate for it. */
 function wantsHttps(
   { http, httpEncryption }: Pick<ChronikOptions, 'http' | 'httpEncryption'>,
   given: ConfigTexts,
@@ -59,7 +59,7 @@ function wantsHttps(
   return isThere || httpEncryption === 'required'
 }
 
-/** Others than those who show a certificate may log in, so none is ever demanded. */
+/** HTTP never requires a client certificate, because callers may authenticate in other ways. */
 function readForHttp(env: CertificatesEnv, given: ConfigTexts): Promise<ListenerCertificates> {
   const auth = listenerConfigText(given, HTTP, 'ssl.client.auth') ?? ''
   return readNamed(env, { name: HTTP, auth: auth === 'required' ? 'requested' : auth }, given)
@@ -70,7 +70,7 @@ function read(
   { name, securityProtocol }: ListenerOptions,
   given: ConfigTexts,
 ): Promise<ListenerCertificates> {
-  // Who logs in by a password shows no certificate, unless the listener asks for it by itself.
+  // SASL clients present no certificate, unless the listener's own `ssl.client.auth` requests one.
   const auth =
     securityProtocol === 'SASL_SSL'
       ? ownListenerConfigText(given, name, 'ssl.client.auth')
@@ -85,7 +85,7 @@ async function readNamed(
   given: ConfigTexts,
 ): Promise<ListenerCertificates> {
   const text = (config: string): string => listenerConfigText(given, name, config) ?? ''
-  // Loaded only where something is encrypted.
+  // Loaded lazily, only if TLS is used.
   const certificates = await import('./listener-certificates.ts')
   try {
     const settings = { text, auth: auth === '' ? 'none' : auth }

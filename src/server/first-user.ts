@@ -56,7 +56,7 @@ export async function makeFirstUser(
       const [result] = await controller.alterUsers(changes, { firstOnly: true })
       return result ?? DONE
     })
-    // Every node tries, each with salts of its own: the one whose credentials were stored writes the audit record.
+    // Every node tries, each with its own salts. The node whose credentials were stored writes the audit record.
     const stored = [...(controller.image.users.get(user.name)?.values() ?? [])].map(credentialText)
     if (!stored.some(({ salt }) => salt === changes[0]?.credential?.salt)) return
     auditChange(env.log, CONFIGURED, {

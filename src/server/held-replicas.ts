@@ -1,5 +1,4 @@
-// The replicas that a node is to hold by the cluster's metadata, whether they are open yet or not, and which others of the same log
-// are in sync.
+// Lists the replicas that the metadata assigns to this node, open or not, with their voters and minimum ISR size.
 
 import type { LogId, NodeId } from '../base/brand.ts'
 import { minInSyncOf } from '../base/config/topic-configs.ts'
@@ -17,12 +16,12 @@ import type { MultiRaft } from '../replication/multiraft.ts'
 
 export interface HeldReplica {
   readonly id: LogId
-  /** `<topic>-<partition>`, for people. */
+  /** `<topic>-<partition>`, for messages. */
   readonly name: string
   readonly voterSet: VoterSet
-  /** The nodes of `voterSet`, this one among them. */
+  /** The nodes of `voterSet`, including this one. */
   readonly replicas: readonly NodeId[]
-  /** How many have to be in sync for `acks=all`. */
+  /** The ISR size that `acks=all` requires. */
   readonly minInSync: number
 }
 
@@ -32,7 +31,7 @@ export interface HeldBy {
   readonly node: Pick<MultiRaft, 'get' | 'isr'>
 }
 
-/** The metadata log first; each is described when it is taken. A learner is left out, since no commit waits for it. */
+/** Lazily yields this node's replicas, the metadata log first. Learner replicas are omitted, because no commit waits for them. */
 export function* heldReplicas({ nodeId, controller, node }: HeldBy): Generator<HeldReplica> {
   const { topics }: MetadataImage = controller.image
   const metadata = node.get(METADATA_LOG_ID)?.voterSet ?? new VoterSet([{ nodeId, directoryId: '' }])
@@ -46,7 +45,7 @@ export function* heldReplicas({ nodeId, controller, node }: HeldBy): Generator<H
       if (!partition.replicas.includes(nodeId)) continue
       const id = logIdOf(topic, partition.index)
       const { voters, epoch = NO_EPOCH } = membershipOf(partition)
-      // The local log knows of a change before the controller does, unless it lags behind the recorded one.
+      // The local log learns of a voter change before the controller does, unless it is behind the recorded epoch.
       const group = node.get(id)
       const voterSet = group && group.raft.end.epoch >= epoch ? group.voterSet : new VoterSet(voters)
       if (!voterSet.has(nodeId)) continue

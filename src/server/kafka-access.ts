@@ -1,4 +1,4 @@
-// The admin API's way to the brokers: a Kafka client like any other, opened when first needed.
+// The admin API's Kafka client, opened on first use.
 
 import type { Here, KafkaAccess } from '../admin/api/here.ts'
 import type { ChaosReports } from '../admin/chaos-reports.ts'
@@ -13,7 +13,7 @@ import { Limiter } from '../env/limiter.ts'
 import type { NetAddress } from '../env/network.ts'
 import { NodeClient, type NodeClientOptions, REQUEST_MS_MAX } from './node-client.ts'
 
-/** Each may hold some tens of megabytes. */
+/** Each scan may hold tens of megabytes. */
 const SCANS_MAX = 2
 
 export interface KafkaAccessOptions extends NodeClientOptions {

@@ -1,5 +1,5 @@
-// The certificates of a listener: read from their files before the node starts, and again whenever the files have changed. Where the new
-// ones can't be used, the log says why, and the old ones go on.
+// A listener's certificates, read at startup and reloaded when their files change. If the new files are unusable, the reason is
+// logged and the old certificates stay in use.
 
 import type { ListenerEncryption } from '../broker/listener-encryption.ts'
 import { DiskError } from '../env/disk.ts'
@@ -20,7 +20,7 @@ import {
   versionsFrom,
 } from '../security/store-settings.ts'
 
-/** How often the files are looked at. New ones count once they were the same twice: a certificate and its key are written one by one. */
+/** The polling interval. New files are loaded only when two polls agree, because a certificate and its key are written separately. */
 const LOOK_MS = 10_000
 
 export type CertificatesEnv = Pick<Env, 'clock' | 'disk' | 'log' | 'timers'>
@@ -32,9 +32,9 @@ export class ListenerCertificates implements ListenerEncryption {
   readonly #text: SettingText
   readonly #mapping: PrincipalMapping
   #inUse: FilesRead
-  /** Of the last look. */
+  /** The file contents at the last poll. */
   #seen: FilesRead
-  /** What could not be used. */
+  /** The last file contents that were unusable. */
   #refused: FilesRead | undefined
   #expiryMs: number
   #isValidFor: (host: string) => boolean
@@ -70,7 +70,7 @@ export class ListenerCertificates implements ListenerEncryption {
     this.#isValidFor = hostCheckOf(trust.identity)
   }
 
-  /** Fails with what `certificatesProblem` explains. `auth`: of clients, as `ssl.client.auth` says it. */
+  /** Fails with an error that `certificatesProblem` can explain. `auth` is the value of `ssl.client.auth`. */
   static async read(
     env: CertificatesEnv,
     listener: string,
@@ -95,7 +95,7 @@ export class ListenerCertificates implements ListenerEncryption {
       const name = this.#mapping.nameOf(subjectOf(certificate))
       return name === undefined ? undefined : { type: 'User', name }
     } catch (error) {
-      // An authority vouches for it, and still it may have a name that can't be read.
+      // Even a certificate signed by a trusted CA may have an unparseable subject.
       if (error instanceof SyntaxError) return undefined
       throw error
     }
@@ -137,11 +137,11 @@ export class ListenerCertificates implements ListenerEncryption {
       const days = Math.floor(this.leftSeconds / 86_400)
       log.info('new certificates are in use', { event: 'node', listener, days })
     } catch (error) {
-      // Its class would take the network port along into what is loaded only here.
+      // Compare by name, because importing NetError would pull the network module into this lazily loaded one.
       const isRefused = error instanceof Error && error.name === 'NetError'
       const reason = isRefused ? error.message : certificatesProblem(error)
       if (reason === undefined) throw error
-      // What can't be read is the same as a file without content: it is said once.
+      // Treat unreadable files as empty, so that the problem is logged only once.
       if (error instanceof DiskError) {
         if (this.#seen.size === 0) return
         this.#seen = new Map()
@@ -151,7 +151,7 @@ export class ListenerCertificates implements ListenerEncryption {
   }
 }
 
-/** What a person can mend; undefined: it is a defect. */
+/** Returns a message if an operator can fix the error, or undefined if it indicates a bug. */
 export function certificatesProblem(error: unknown): string | undefined {
   const isKnown = error instanceof KeyStoreError || error instanceof SyntaxError
   return isKnown || error instanceof DiskError ? error.message : undefined

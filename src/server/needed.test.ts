@@ -1,4 +1,4 @@
-// Whether a node may go, by what it knows of the others.
+// Tests whether a node may shut down, given what it knows about the other nodes.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import { allGoAfterMs, goesAfterMs, needInEachSet, needOf, type Others } from '.
 
 const ids = (text: string) => [...text].map((id) => asNodeId(Number(id)))
 
-/** Node 1 asks; each group is a string of ids. */
+/** The cluster as node 1 sees it. Each set is a string of one-digit ids. */
 function nodes(up: string, { staying = up, told = '', members = '2345' } = {}): Others {
   return { up: new Set(ids(up)), staying: new Set(ids(staying)), told: new Set(ids(told)), members: ids(members) }
 }
@@ -18,7 +18,7 @@ const log = (others: string, { minInSync = 1, inSync = others as string | undefi
   inSync: inSync === undefined ? undefined : ids(inSync),
 })
 
-test('a replica is needed where the others in sync that stay are no majority', () => {
+test('a replica is needed if the remaining in-sync replicas are not a majority', () => {
   assert.equal(needOf(log('23'), nodes('23')), 'spare')
   assert.equal(needOf(log('23'), nodes('2')), 'needed')
   assert.equal(needOf(log('23', { inSync: '2' }), nodes('23')), 'needed')
@@ -27,34 +27,34 @@ test('a replica is needed where the others in sync that stay are no majority', (
   assert.equal(needOf(log('2345', { inSync: '234' }), nodes('2345')), 'spare')
 })
 
-test('min.insync.replicas counts where the others can reach it, and where it is reached with this node', () => {
+test('min.insync.replicas counts only if the other replicas can meet it and it is met with this node', () => {
   assert.equal(needOf(log('2345', { minInSync: 4 }), nodes('2345')), 'spare')
   assert.equal(needOf(log('2345', { minInSync: 4 }), nodes('234')), 'needed')
   assert.equal(needOf(log('234567', { minInSync: 6 }), nodes('2345')), 'spare')
   assert.equal(needOf(log('23', { minInSync: 3 }), nodes('23')), 'spare')
 })
 
-test('where this node can not help either, or nobody could do without it ever, it is not needed', () => {
+test('a node is not needed if it cannot help, or if the log could never work without it', () => {
   assert.equal(needOf(log(''), nodes('23')), 'spare')
   assert.equal(needOf(log('2'), nodes('3')), 'spare')
   assert.equal(needOf(log('23'), nodes('4')), 'lost')
 })
 
-test('of a log that nobody leads it is not known who is in sync', () => {
+test('the ISR of a leaderless log is unknown', () => {
   const unled = { ...log('23'), inSync: undefined }
   assert.equal(needOf(unled, nodes('23')), 'spare')
   assert.equal(needOf(unled, nodes('3')), 'unled')
   assert.equal(needOf(unled, nodes('')), 'lost')
 })
 
-test('one log that needs the node keeps it; what looks lost must look so for a while', () => {
+test('one log that needs the node keeps it running, and a log must look lost for a while to count as lost', () => {
   assert.equal(goesAfterMs(new Set(['spare', 'needed', 'lost'])), undefined)
   assert.equal(goesAfterMs(new Set(['spare'])), 0)
   const [lost, unled] = [goesAfterMs(new Set(['spare', 'lost'])), goesAfterMs(new Set(['unled']))]
   assert.ok(lost !== undefined && unled !== undefined && 0 < lost && lost < unled)
 })
 
-test('all go where all that are up were told, after a while where others only seem to be gone', () => {
+test('all nodes stop if every live node is shutting down, after a delay if others only seem to be down', () => {
   const members = '23'
   assert.equal(allGoAfterMs(nodes('23', { told: '2', members })), undefined)
   assert.equal(allGoAfterMs(nodes('23', { told: '23', members })), 0)

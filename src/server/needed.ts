@@ -1,32 +1,33 @@
-// Whether a node that is told to stop may go, by what it knows of the others and of each log that it holds a replica of.
+// Decides whether a node that is shutting down may stop, from what it knows about the other nodes and about each of its logs.
 
 import type { NodeId } from '../base/brand.ts'
 import { majorityOf, type VoterSet } from '../base/voter-set.ts'
 
-/** The other nodes, as one sees them that is told to stop. */
+/** The other nodes, as seen by a node that is shutting down. */
 export interface Others {
   readonly up: ReadonlySet<NodeId>
-  /** Those of them that stay for now, and whose disks answer and have room. */
+  /** The nodes that are up, are staying for now, and have responsive disks with free space. */
   readonly staying: ReadonlySet<NodeId>
-  /** Those that were told to stop as well, also where they have gone since. */
+  /** The nodes that were also asked to stop, including those that have since stopped. */
   readonly told: ReadonlySet<NodeId>
   readonly members: readonly NodeId[]
 }
 
 export interface LogAround {
-  /** The others that hold a replica. */
+  /** The other nodes that hold a replica. */
   readonly others: readonly NodeId[]
-  /** How many of all replicas have to be in sync for `acks=all`. */
+  /** The ISR size that `acks=all` requires. */
   readonly minInSync: number
-  /** Of the others; undefined: it is not known, since nobody leads. */
+  /** The other replicas that are in sync. Undefined if that is unknown because there is no leader. */
   readonly inSync: readonly NodeId[] | undefined
 }
 
 /**
- * - `spare`: the others take writes without this node, or would not even if all of them were there.
- * - `needed`: they take writes with it, and would not without it.
- * - `lost`: too many of them are down, so it is of no use either.
- * - `unled`: enough are up, and yet nobody leads.
+ * Whether a log needs this node's replica:
+ * - `spare`: the log accepts writes without this node, or would not even with all other replicas up.
+ * - `needed`: the log accepts writes only with this node.
+ * - `lost`: too many replicas are down, so this node does not help.
+ * - `unled`: enough replicas are up, but there is no leader.
  */
 export type Need = 'spare' | 'needed' | 'lost' | 'unled'
 
@@ -35,7 +36,7 @@ export function needOf({ others, minInSync, inSync }: LogAround, nodes: Others):
   if (others.length < majority) return 'spare'
   const upWithIt = 1 + others.filter((node) => nodes.up.has(node)).length
   if (upWithIt < majority) return 'lost'
-  // What no others could give is not waited for, nor what there is not enough for with this node either.
+  // Ignore a minimum ISR that the other replicas could never meet, or that is not met even with this node.
   const isAsked = minInSync <= others.length && minInSync <= upWithIt
   const asked = isAsked ? Math.max(majority, minInSync) : majority
   const left = (inSync ?? others).filter((node) => nodes.staying.has(node)).length
@@ -60,19 +61,19 @@ export function needInEachSet(
   return BY_URGENCY.find((need) => needs.includes(need)) ?? 'spare'
 }
 
-/** It may be that others only seem to be gone: so long it must look like that. */
+/** How long other nodes must appear down before they count as down. */
 const GONE_MS = 2_000
-/** Elections take some seconds where many partitions need them, or machines are busy. */
+/** Elections take several seconds if many partitions hold them or the machines are busy. */
 const UNLED_MS = 10_000
 
-/** How long this node must have found nobody who needs it; undefined: somebody does. */
+/** Returns how long these needs must last before the node may stop, or undefined if it is needed. */
 export function goesAfterMs(needs: ReadonlySet<Need>): number | undefined {
   if (needs.has('needed')) return undefined
   if (needs.has('unled')) return UNLED_MS
   return needs.has('lost') ? GONE_MS : 0
 }
 
-/** The same where the whole cluster is being stopped; undefined: it is not. */
+/** Like `goesAfterMs`, for a shutdown of the whole cluster. Returns undefined if this is not one. */
 export function allGoAfterMs({ up, told, members }: Others): number | undefined {
   if ([...up].some((node) => !told.has(node))) return undefined
   return members.every((node) => told.has(node)) ? 0 : GONE_MS

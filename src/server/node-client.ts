@@ -1,5 +1,5 @@
-// A Kafka client by which a node asks the brokers of its cluster, itself too: as a node, whatever the listeners ask of others, and to
-// itself without a socket.
+// The Kafka client with which a node calls its cluster's brokers, including itself. It connects as a node, bypassing listener
+// authentication, and reaches itself without a socket.
 
 import type { ClusterAdmin } from '../admin/cluster-admin.ts'
 import { assert } from '../base/assert.ts'
@@ -19,7 +19,7 @@ export interface NodeClientOptions {
   readonly env: Env
   readonly admin: Pick<ClusterAdmin, 'view'>
   readonly nodeId: number
-  /** Of this node. The first is used, and other nodes are reached by their listeners of its name. */
+  /** This node's listeners. The first is used, and other nodes are addressed by their listener of the same name. */
   readonly listeners: readonly NodeListener[]
   readonly own: OwnClients
 }
@@ -35,7 +35,7 @@ export class NodeClient {
     this.#listener = listener
   }
 
-  /** For the caller to close. */
+  /** The caller must close the client. */
   open(clientId: string): Cluster {
     const { env } = this.#options
     return new Cluster(
@@ -64,8 +64,8 @@ export class NodeClient {
   }
 
   /**
-   * The nodes are reached by their own way, not where clients are told to connect to: that may demand a login, or lead nowhere from
-   * here, as behind a port that is forwarded.
+   * Connects to nodes through the inter-node transport. Their advertised listeners may require authentication or be unreachable from
+   * here, for example behind port forwarding.
    */
   #network(network: Network): Network {
     return {
@@ -76,7 +76,7 @@ export class NodeClient {
         try {
           return await this.#options.own.connect(to, options?.timeoutMs ?? CONNECT_MS_MAX)
         } catch (error) {
-          // An older build takes no clients so.
+          // Older builds do not accept client connections on the inter-node transport.
           const isOlder = error instanceof NetError && error.code === NOT_TAKEN
           if (!isOlder) throw error
           return network.connect(address, options)

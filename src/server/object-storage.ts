@@ -1,6 +1,6 @@
-// What a node with an object store has beside the others: it copies old records there, reads them back, and keeps the bucket clean.
+// Tiered storage on a node that has an object store: it uploads old segments, reads them back, and deletes unused objects.
 //
-//   open → recordsOf, which partitions are opened with → serve, once they are
+//   open → recordsOf (used to open partitions) → serve (once they are open)
 
 import type { LogId, NodeId } from '../base/brand.ts'
 import { Level } from '../base/format-level.ts'
@@ -51,7 +51,7 @@ export class ObjectStorage {
   readonly #lists: TierLists
   readonly #fence: BucketFence
   readonly #reading: TierReading
-  /** Undefined until the broker is served. */
+  /** Undefined until `serve` is called. */
   #copying: Copying | undefined
 
   constructor(options: ObjectStorageOptions) {
@@ -90,7 +90,7 @@ export class ObjectStorage {
     closing.add('reading from the object store', () => this.#reading.close())
   }
 
-  /** False: this node is fenced from the bucket. Fails with ObjectStoreError. */
+  /** Resolves with false if this node is fenced from the bucket. Fails with ObjectStoreError. */
   mayWrite(): Promise<boolean> {
     return this.#fence.mayWrite()
   }
@@ -105,7 +105,7 @@ export class ObjectStorage {
     })
   }
 
-  /** From now on the partitions of the broker are looked after. */
+  /** Starts uploading and cleaning for the broker's partitions. */
   serve(broker: Pick<Broker, 'partitions' | 'isBusy'>): TierAdmin {
     const { env, nodeId, controller, metrics, closing, bounds } = this.#options
     this.#fence.start()
@@ -151,13 +151,13 @@ export class ObjectStorage {
     return this.#options.controller.image.topicsById.get(topicId)?.name
   }
 
-  /** A store that is not the cluster's is reported at the start, not at the first tiered read. The node serves regardless. */
+  /** Reports a wrong object store at startup instead of at the first tiered read. The node serves regardless. */
   async #tryStore(): Promise<void> {
     const { log } = this.#options.env
     try {
       await this.#findTier()
     } catch (error) {
-      // Nobody waits for this, so that what it throws would end the node.
+      // Nothing awaits this call, so an uncaught error would end the process.
       const isExpected = error instanceof ObjectStoreError
       const text = isExpected ? error.message : error instanceof Error ? error.stack : String(error)
       log.error('tiered storage cannot be read', { error: text })
@@ -177,7 +177,7 @@ export class ObjectStorage {
       } catch (error) {
         if (!(error instanceof ObjectStoreError) || error.code !== 'not-found') throw error
       }
-      // Its leader may have replaced it.
+      // The partition's leader may have replaced the manifest.
       if ((await controller.catchUp()).errorCode !== ErrorCode.NONE) return
       if (this.#tiers.stateOf(log)?.manifest !== manifest) continue
       env.log.error(
@@ -189,7 +189,7 @@ export class ObjectStorage {
     }
   }
 
-  /** Of deleted topics, objects go before the metadata forgets them. */
+  /** Skips deleted topics, because their objects are deleted before their metadata. */
   #firstTier(): readonly [LogId, TierState] | undefined {
     const { tiers, topicsById } = this.#options.controller.image
     for (const tier of tiers) if (topicsById.has(tieredPartitionOf(tier[0]).topicId)) return tier
@@ -229,7 +229,7 @@ function leaseMetadata(controller: MetadataView): LeaseMetadata {
   }
 }
 
-/** Of topics that are tiered no longer, what is in the bucket is still trimmed, until there is nothing. */
+/** Includes topics that are no longer tiered, because their remaining data in tiered storage is still trimmed. */
 function* copied(partitions: Broker['partitions'], tiers: MetadataTiers) {
   for (const partition of partitions.all()) {
     const { topic, log, isTiered, config } = partition

@@ -1,4 +1,4 @@
-// `/readyz?in-sync`: not before all replicas of the node have been in sync once, and not never since others are missing.
+// Tests `/readyz?in-sync`: it waits until all the node's replicas have been in sync once, but not forever if other nodes are missing.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import { SimCluster } from './testing/sim-cluster.ts'
 const isReady = (cluster: SimCluster, id: number, inSync: boolean): boolean =>
   cluster.node(id).readiness({ inSync }).ready
 
-test('a node that comes back is ready before it has caught up, and in sync once it has; from then on it stays so', async () => {
+test('a restarted node is ready before it catches up, is in sync once it has, and then stays in sync', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: [[1, 2, 3]] })
   await cluster.create('elsewhere', { assignments: [[1, 2]] })
@@ -40,7 +40,7 @@ test('a node that comes back is ready before it has caught up, and in sync once 
   assert.equal(isReady(cluster, 3, true), true)
 })
 
-test('a cluster that starts with one machine dead becomes ready, also where that takes partitions away', async () => {
+test('a cluster that starts with one machine dead becomes ready, even if some partitions are offline', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('whole', { assignments: [[1, 2, 3]] })
   for (const id of cluster.ids) await cluster.stop(id)
@@ -56,7 +56,7 @@ test('a cluster that starts with one machine dead becomes ready, also where that
   await cluster.until('node 2 waits no longer', () => isReady(cluster, 2, true), 20_000)
 })
 
-test('a leader that dies while it still sends to a node makes that none the more in sync', async () => {
+test('a node does not count as in sync because its leader dies while it is catching up', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: [[1, 2, 3]] })
   cluster.kill(3)
@@ -66,7 +66,7 @@ test('a leader that dies while it still sends to a node makes that none the more
     cluster.simulation.network.setLink(other, 'node-3', { bytesPerMs: 50 })
   }
   await cluster.boot(3)
-  // Longer than it would wait for partitions that nobody has led since it started.
+  // Longer than the node waits for partitions that have had no leader since it started.
   await cluster.pass(40_000)
   cluster.kill(1)
   for (let i = 0; i < 50; i++) {
@@ -75,7 +75,7 @@ test('a leader that dies while it still sends to a node makes that none the more
   }
 })
 
-test('a node becomes ready also while topics are created all the time', async () => {
+test('a node becomes ready even while topics are created continuously', async () => {
   const cluster = await SimCluster.start()
   cluster.kill(3)
   const client = await cluster.connect(1)

@@ -1,5 +1,6 @@
-// Whether all replicas of a node have been in sync once since it started, for `/readyz?in-sync`: whoever restarts nodes in turn goes on
-// with the next one then. Asked for it answers from memory, since a node may hold tens of thousands; once it is so, nobody looks again.
+// Tracks whether all of a node's replicas have been in sync once since startup, for `/readyz?in-sync`, on which a rolling restart
+// waits. Queries are served from memory, because a node may hold tens of thousands of replicas. Polling stops once the condition is
+// met.
 
 import type { Readiness } from '../admin/cluster-admin.ts'
 import type { LogId } from '../base/brand.ts'
@@ -10,16 +11,16 @@ import { Turns } from '../env/turns.ts'
 import type { Closing } from './closing.ts'
 import { type HeldBy, heldReplicas, type HeldReplica } from './held-replicas.ts'
 
-/** Leaders say who lags twice a second. */
+/** Leaders report lagging replicas twice a second. */
 const LOOK_MS = 600
-/** Topics are deleted: so often all are looked at again, not only those that were missing. */
+/** After this many checks, all replicas are rechecked and not only the missing ones, because topics may have been deleted. */
 const LOOKS_PER_ROUND = 10
 /**
- * In so many looks in a row all must be in sync. A leader that was elected a moment ago takes all for in sync for a second, and says who
- * lags half a second later: this takes longer.
+ * The number of consecutive checks in which all replicas must be in sync. A new leader treats all replicas as in sync for a second,
+ * and reports lagging ones half a second later, so the checks must span longer than that.
  */
 const SURE_LOOKS = 4
-/** Nobody has led these partitions for so long, so more than this node is missing: it can't become ready by waiting for them. */
+/** A partition that is leaderless for this long is missing more than this node, so readiness stops waiting for it. */
 const LEADERLESS_MS_MAX = 30_000
 
 export interface OnceInSyncOptions extends HeldBy {
@@ -29,9 +30,9 @@ export interface OnceInSyncOptions extends HeldBy {
 
 export class OnceInSync {
   readonly #options: OnceInSyncOptions
-  /** All that it held at first. Later ones begin in sync, and where topics come all the time, one would always be missing. */
+  /** The replicas held at startup. Later ones start in sync, and would block readiness if topics were created continuously. */
   readonly #held = new Set<LogId>()
-  /** Since when nobody is known to lead them. */
+  /** When each log was first seen without a leader. */
   readonly #leaderlessSinceMs = new Map<LogId, number>()
   #reached = false
   #missing: readonly HeldReplica[] = []

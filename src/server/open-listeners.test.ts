@@ -1,4 +1,4 @@
-// Who needs no login over HTTP, since a listener would let it in without one.
+// Tests which HTTP callers need no authentication because a Kafka listener would accept them without it.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,7 +8,7 @@ import { letsIn } from './open-listeners.ts'
 const LOCAL = '127.0.0.1'
 const ELSEWHERE = '10.0.0.9'
 
-/** Whether a caller on the same machine is let in, and one from elsewhere. */
+/** Returns whether a local caller and a remote caller are accepted. */
 function lets(
   config: Readonly<Record<string, string>>,
   ...listeners: readonly (readonly [SecurityProtocol, host: string])[]
@@ -20,7 +20,7 @@ function lets(
   return [rule(LOCAL), rule(ELSEWHERE)]
 }
 
-test('a caller needs a login where every listener in its reach asks for one', () => {
+test('a caller must authenticate if every listener that it can reach requires authentication', () => {
   assert.deepEqual(lets({}, ['PLAINTEXT', '0.0.0.0']), [true, true])
   assert.deepEqual(lets({}, ['PLAINTEXT', LOCAL]), [true, false])
   assert.deepEqual(lets({}, ['SASL_SSL', '0.0.0.0']), [false, false])
@@ -28,7 +28,7 @@ test('a caller needs a login where every listener in its reach asks for one', ()
   assert.deepEqual(lets({}, ['SSL', '10.0.0.1']), [true, true])
   const required = { 'ssl.client.auth': 'required' }
   assert.deepEqual(lets(required, ['SSL', '10.0.0.1']), [false, false])
-  // What is for one listener counts for no other.
+  // A per-listener config does not affect other listeners.
   const own = { ...required, 'listener.name.l1.ssl.client.auth': 'requested' }
   assert.deepEqual(lets(own, ['SSL', '10.0.0.1'], ['SSL', LOCAL]), [true, false])
 })

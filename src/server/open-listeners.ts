@@ -1,4 +1,4 @@
-// Which listeners let in whoever connects, without a login or a certificate.
+// Determines which listeners accept clients without SASL authentication or a client certificate.
 
 import { listenerConfigText } from '../base/config/listener-configs.ts'
 import type { ConfigTexts } from '../base/config/resolve.ts'
@@ -12,7 +12,7 @@ export function isOpen({ name, securityProtocol }: ListenerOptions, config: Conf
   return !encrypts(securityProtocol ?? 'PLAINTEXT') || auth !== 'required'
 }
 
-/** Whether one from `host` can get in so. */
+/** Returns a predicate for whether a client from `host` can reach such a listener. */
 export function letsIn(listeners: readonly ListenerOptions[], config: ConfigTexts): (host: string) => boolean {
   const open = listeners.filter((listener) => isOpen(listener, config))
   const isOpenToAll = open.some(({ host }) => !isLoopback(host))

@@ -27,7 +27,7 @@ import { OptionsError } from './options.ts'
 import { untilDone } from './registering.ts'
 import { METADATA_LOG_CONFIG, type NodeReplication, waitsForMajority } from './replication.ts'
 
-/** What parts that are there before the others will want of them. */
+/** Late-bound references for components that are created before the components they use. */
 export interface Known {
   metadata?: MetadataView
   http?: AdminHttp
@@ -35,7 +35,7 @@ export interface Known {
   readonly broker: PromiseWithResolvers<Broker>
 }
 
-/** The metadata log, and the controller that follows it: at least as far as it was when this node last ran. */
+/** Opens the metadata log and its controller, and catches up at least to where this node was when it last ran. */
 export async function openMetadata(
   parts: NodeReplication & {
     readonly env: Env
@@ -87,8 +87,8 @@ export async function openMetadata(
   const steps = new VoterSteps({ env, node, controller })
   closing.add('voter steps', () => steps.close())
   parts.followMetadata(controller)
-  // A start begins with a snapshot of the metadata, which may name topics whose deletion this node had carried out: their logs
-  // must not be created again (law R7).
+  // Startup begins from a metadata snapshot, which may contain topics that this node has already deleted. Catch up first, so that
+  // their logs are not recreated (law R7).
   if (isCluster) await untilDone('to catch up with', env, () => unlessRemoved(controller.catchUp()))
   followLevel({ env, nodeId, node, store, controller, closing })
   node.isr.setLagMax(controller.brokerConfigs()['replica.lag.time.max.ms'])
@@ -96,7 +96,7 @@ export async function openMetadata(
   return { host, log, losses, controller }
 }
 
-/** Also a cluster that is not as far yet as this build needs it is refused. */
+/** Starts the tasks that follow the metadata. Throws OptionsError if this build does not support the cluster's feature level. */
 function followLevel(parts: {
   readonly env: Env
   readonly nodeId: NodeId

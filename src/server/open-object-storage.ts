@@ -1,4 +1,4 @@
-// Object storage of a node whose settings name a store; the others load nothing of it.
+// Opens tiered storage if an object store is configured. Other nodes do not load its code.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { MeteredStore, ObjectStoreMetrics } from '../objects/object-store-metrics.ts'
@@ -6,7 +6,7 @@ import { ObjectStoreError } from '../objects/object-store.ts'
 import type { ObjectStorage, ObjectStorageOptions } from './object-storage.ts'
 import { OptionsError } from './options.ts'
 
-/** Undefined where the node has no object store. Fails with OptionsError where a file that the settings name can't be read. */
+/** Returns undefined if the node has no object store. Fails with OptionsError if a file named in the configs is unreadable. */
 export async function openObjectStorage(
   parts: Omit<ObjectStorageOptions, 'store'> & { readonly config: BrokerConfigs },
 ): Promise<ObjectStorage | undefined> {
@@ -32,7 +32,7 @@ export async function openObjectStorage(
   return opened
 }
 
-/** Nothing else says that this node copies nothing, keeps everything on its disk, and can't read what others let go of. */
+/** Logs once if the cluster has tiered data. This node then uploads nothing, keeps all data on disk, and cannot read tiered records. */
 function tellOnceMissed({ controller, env }: Pick<ObjectStorageOptions, 'controller' | 'env'>): () => void {
   let isTold = false
   const tell = (): void => {

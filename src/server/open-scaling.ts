@@ -1,4 +1,4 @@
-// Puts together what moves partitions on an operator's request or automatically, and what measures those moves.
+// Assembles the components for manual and automatic reassignments, and for tracking their progress.
 
 import { NodeClusterProbe } from '../admin/scaling/cluster-probe.ts'
 import { NodeScalingAdmin } from '../admin/scaling/node-scaling-admin.ts'

@@ -1,4 +1,4 @@
-// What a node is started with. The command line and embedding programs give the same options, checked the same way.
+// The options of a node. The CLI and embedding programs use the same options and the same validation.
 
 import type { LevelRange } from '../base/format-level.ts'
 import type { ConfigTexts } from '../base/config/resolve.ts'
@@ -17,14 +17,14 @@ import { securityProblem } from './security-problems.ts'
 import type { ShardContext } from './shard.ts'
 
 export interface ListenerOptions {
-  /** As in Kafka's `listeners`: clients of a listener are told the addresses of the listeners of that name. */
+  /** As in Kafka's `listeners`. Clients of a listener get the addresses of all nodes' listeners with this name. */
   readonly name: string
-  /** Absent: PLAINTEXT. It must be given where the name is that of another protocol. */
+  /** Defaults to PLAINTEXT. Required if `name` is the name of another security protocol. */
   readonly securityProtocol?: SecurityProtocol
   readonly host: string
-  /** 0 takes a free one. */
+  /** 0 picks a free port. */
   readonly port: number
-  /** What clients are told to connect to; absent: where it listens. */
+  /** The address that is advertised to clients. Defaults to the bound address. */
   readonly advertisedHost?: string
   readonly advertisedPort?: number
 }
@@ -32,54 +32,54 @@ export interface ListenerOptions {
 export interface ChronikOptions {
   /** Kafka's `node.id`. Absent: the id in the data directory, the one that the cluster assigns when the node joins, or 1. */
   readonly nodeId?: number
-  /** Absolute path, created when missing. Absent: a temporary directory that goes when the node stops. */
+  /** An absolute path, created if missing. Defaults to a temporary directory that is deleted when the node stops. */
   readonly dataDir?: string
-  /** Absent: one named PLAINTEXT on a free port of 127.0.0.1. */
+  /** Defaults to one listener named PLAINTEXT on a free port of 127.0.0.1. */
   readonly listeners?: readonly ListenerOptions[]
-  /** The nodes of the cluster; absent: this one is alone. */
+  /** How to found or join a cluster. If absent, the node is standalone. */
   readonly cluster?: ClusterOptions
   /** Kafka's `broker.rack`: nodes of one rack fail together, so replicas are spread over racks. */
   readonly rack?: string
-  /** Nodes with the same name here share a machine, and never hold replicas of the same partition. Absent: its node id. */
+  /** Nodes with the same value share a machine, and never hold replicas of the same partition. Defaults to the node id. */
   readonly machine?: string
   /** Internal: set by the supervisor of `chronik start --shards`. */
   readonly shard?: ShardContext
-  /** Where `/livez`, `/readyz`, `/metrics` and `/api/v1` are answered; absent: nowhere. */
+  /** The address that serves `/livez`, `/readyz`, `/metrics` and `/api/v1`. If absent, HTTP is off. */
   readonly http?: { readonly host: string; readonly port: number }
-  /** Who may use `/api/v1`: callers on this machine (the default), or whoever reaches the port. */
+  /** Who may use `/api/v1`: local callers (the default), or anyone who can reach the port. */
   readonly httpApi?: 'loopback' | 'all'
-  /** What callers of `/api/v1` must send as `Authorization: Bearer …`, unless they log in; absent: nothing. */
+  /** The token that callers of `/api/v1` must send as `Authorization: Bearer …`, unless they authenticate otherwise. None by default. */
   readonly httpToken?: string
-  /** Whether HTTPS is there beside HTTP, where the node has a certificate (the default), or alone. */
+  /** `offered` (the default) serves HTTPS in addition to HTTP if the node has a certificate. `required` serves only HTTPS. */
   readonly httpEncryption?: 'offered' | 'required'
-  /** Who may read `/metrics`: whoever reaches the port (the default), or who may describe the cluster. */
+  /** Who may read `/metrics`: anyone who can reach the port (the default), or only callers with Describe on the cluster. */
   readonly httpMetrics?: 'all' | 'rights'
   /**
-   * Who can log in at first: made when the cluster has no user, so that it can be reached where every listener asks for a login. It counts
-   * for nothing afterwards.
+   * The initial user, created if the cluster has never had one, so that it is reachable when every listener requires authentication.
+   * Ignored afterwards.
    */
   readonly firstUser?: { readonly name: string; readonly password: string }
-  /** Absolute path of a directory with reports of `chronik chaos`, which `/api/v1/chaos` shows; absent: none. */
+  /** The absolute path of a directory of `chronik chaos` reports, which `/api/v1/chaos` serves. None by default. */
   readonly chaosReportsDir?: string
   /** Broker configs by Kafka's names, as text: `{ 'num.partitions': '4' }`. */
   readonly config?: Readonly<Record<string, string>>
-  /** Called as the start begins: what it is given tells at any time whether the node can serve, as `/readyz` does. */
+  /** Called as startup begins, with a function that returns the node's current readiness, as `/readyz` does. */
   readonly onReadiness?: (readiness: () => Readiness) => void
-  /** The world to run in; absent: the real one. */
+  /** The environment to run in. Defaults to the real one. */
   readonly env?: Env
-  /** Bounds of the storage that have no config of their own; so small in tests that every one of them is reached. */
+  /** Storage limits that have no config. Tests make them small enough to reach each one. */
   readonly storage?: Partial<Omit<StoreOptions, 'directory'>>
-  /** Those of object storage. */
+  /** Tiered storage limits that have no config. */
   readonly tiering?: TieringBounds
-  /** The levels of formats that the node takes itself to know: for tests of clusters of several builds. */
+  /** Overrides the feature levels that the node supports, for tests of mixed-version clusters. */
   readonly levels?: LevelRange
-  /** Decides who may do what, in place of what the configs ask for. For tests. */
+  /** Replaces the authorizer that the configs specify. For tests. */
   readonly authorizer?: Authorizer
-  /** Watches this node from inside; for tests. */
+  /** Observes the node's internals. For tests. */
   readonly observer?: NodeObserver
 }
 
-/** Must only read, and must not throw. */
+/** An observer must not modify anything, and must not throw. */
 export interface NodeObserver extends GroupObserver {
   /** Called once, with the metadata that the node follows from then on. */
   follows?(metadata: Pick<MetadataView, 'image' | 'onChange'>): void
@@ -90,7 +90,7 @@ export class OptionsError extends Error {
   override readonly name = 'OptionsError'
 }
 
-/** Configs that have an option of their own here. */
+/** Configs that must be given through their dedicated option. */
 const HELD_BY_OPTIONS: Readonly<Record<string, keyof ChronikOptions>> = {
   'node.id': 'nodeId',
   'log.dirs': 'dataDir',
@@ -102,7 +102,7 @@ const HELD_BY_OPTIONS: Readonly<Record<string, keyof ChronikOptions>> = {
 
 export const DEFAULT_LISTENERS: readonly ListenerOptions[] = [{ name: 'PLAINTEXT', host: '127.0.0.1', port: 0 }]
 
-/** Throws OptionsError for an unknown or invalid config, listeners that can't be told apart, and a list of peers that can't work. */
+/** Throws OptionsError for an unknown or invalid config, duplicate listeners or an invalid peer list. */
 export function checkOptions({
   nodeId,
   listeners = DEFAULT_LISTENERS,
@@ -142,7 +142,7 @@ function clusterEncryptionProblem(cluster: ClusterOptions | undefined, texts: Co
   )
 }
 
-/** Two of this node's own ports that are the same, which the second would only call "in use". */
+/** Detects two of this node's ports with the same address, which would otherwise fail with just "address in use". */
 function sharedAddress({
   listeners,
   http,

@@ -1,4 +1,4 @@
-// How a node is a Kafka client of itself and of the other nodes: as a node, by ways that take no login. To itself it needs no socket.
+// Kafka connections from a node to itself and to other nodes. They authenticate as a node, without SASL. The local one uses no socket.
 
 import type { Broker } from '../broker/broker.ts'
 import type { NodeId } from '../base/brand.ts'
@@ -8,7 +8,7 @@ import { InnerNetwork } from '../env/inner-network.ts'
 import type { Connection } from '../env/network.ts'
 
 export interface OwnClients {
-  /** Fails with NetError, with the code NOT_TAKEN where the other node's build knows no such way. */
+  /** Fails with NetError. Its code is NOT_TAKEN if the other node's build does not support such connections. */
   connect(to: NodeId, timeoutMs: number): Promise<Connection>
 }
 

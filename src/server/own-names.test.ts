@@ -1,4 +1,4 @@
-// What a node waits for when names lead nowhere yet: its own, and those of others.
+// Tests what a node waits for when its own or its peers' host names do not resolve yet.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -28,7 +28,7 @@ function waiting(host: string, codes: readonly string[]) {
   return { timers, said, done, tries: () => tries }
 }
 
-test('a member waits until its own name leads to it', async () => {
+test('a member waits until its own host name resolves to it', async () => {
   const codes = ['ENOTFOUND', 'ENOTFOUND', 'EADDRNOTAVAIL', '']
   const { timers, said, done } = waiting('n1.example', codes)
   await timers.advance(1_000)
@@ -40,7 +40,7 @@ test('a member waits until its own name leads to it', async () => {
   ])
 })
 
-test('what stays as it is fails: a name after a minute, an address and a port that is taken at once', async () => {
+test('permanent problems fail: a bad host name after a minute, a bad address or a used port immediately', async () => {
   const name = waiting('n1.example', ['ENOTFOUND'])
   const refused = assert.rejects(name.done, { code: 'ENOTFOUND' })
   await timers(name, 59_000)
@@ -61,7 +61,7 @@ test('what stays as it is fails: a name after a minute, an address and a port th
 
 const timers = (one: ReturnType<typeof waiting>, ms: number): Promise<void> => one.timers.advance(ms)
 
-test('a node says why it does not reach the others while the cluster forms', async () => {
+test('a node reports why it cannot reach its peers while the cluster forms', async () => {
   const port = await freePorts(3)
   let address: string | undefined
   const names = new HostNames((_host, _options, done) => {
@@ -72,7 +72,7 @@ test('a node says why it does not reach the others while the cluster forms', asy
   const env = { ...nodeEnv({ log: { level: 'error' } }), network: new NodeNetwork(names) }
   const peers = [
     { nodeId: 1, host: '127.0.0.1', port: port + 1 },
-    // A node needs no secret to listen for this machine alone.
+    // A node that listens only on loopback needs no secret.
     { nodeId: 2, host: 'localhost', port: port + 2 },
   ]
   const start = (nodeId: number, http?: { host: string; port: number }): Promise<Chronik> =>

@@ -1,5 +1,5 @@
-// Listening on a host name of this machine's own. A member of a cluster may be started before its name is known, or leads to it: an
-// orchestrator tells the name server of a new address only once the node runs.
+// Waits for the node's own host name before listening on it. A cluster member may start before its name resolves to it, because an
+// orchestrator updates DNS only once the node runs.
 
 import { hostPort, isAddress } from '../base/hosts.ts'
 import type { Env } from '../env/env.ts'
@@ -8,11 +8,11 @@ import { retry, type RetryLoop } from '../env/retry.ts'
 
 type World = Pick<Env, 'clock' | 'timers' | 'log'>
 
-/** A name that is still wrong then is mistyped, or another machine's. */
+/** A name that is still wrong after this time is mistyped or belongs to another machine. */
 const WAIT_MS_MAX = 60_000
 const RETRY_MS = 200
 
-/** What its own name may still come to. An address that is not this machine's stays so. */
+/** Returns a reason to wait if a DNS update may fix the error. A wrong IP address is permanent. */
 function reasonToWait(error: unknown, { host }: NetAddress): string | undefined {
   if (!(error instanceof NetError) || isAddress(host)) return undefined
   if (error.code === 'ENOTFOUND') return `its own host name ${host} does not resolve`
@@ -21,7 +21,10 @@ function reasonToWait(error: unknown, { host }: NetAddress): string | undefined 
   return undefined
 }
 
-/** Tries to listen until the name leads here, for a minute; then it fails as `listen` does. `onWaiting` is told what the node waits for. */
+/**
+ * Retries `listen` for up to a minute until the host name resolves to this machine, then fails with its error. Reports each reason to
+ * `onWaiting`.
+ */
 export async function onceNamed<T>(
   env: World,
   address: NetAddress,
@@ -47,7 +50,7 @@ export async function onceNamed<T>(
   return listening
 }
 
-/** The network of a member, whose ports are opened so; that of a node by itself, where a name is more likely mistyped, as it is. */
+/** For a cluster member, wraps `listen` with `onceNamed`. A standalone node does not wait, because its name is more likely mistyped. */
 export function ownNetwork(env: Env, isMember: boolean, onWaiting: (reason: string) => void): Network {
   const { network } = env
   if (!isMember) return network

@@ -1,4 +1,4 @@
-// The data directory of this node: opened as its options say, and looked at whose it is before anything is written.
+// Opens this node's data directory, and checks which node owns it before anything is written.
 
 import type { NodeId } from '../base/brand.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
@@ -52,18 +52,18 @@ function priorityOf(folder: string): LogPriority {
   return internalTopicSpec(topic) === undefined ? 'records' : 'offsets'
 }
 
-/** Whose data it is, asked before anything is written: data of another node would make two nodes vote as one. */
+/** Checks the directory's owner before anything is written. Using another node's data would make two nodes vote as one. */
 export function checkNodeId(store: Store, nodeId: NodeId, dataDir: string): void {
   const owner = ownerOf(store)
   if (owner !== undefined && owner !== nodeId) throw otherNode(dataDir, owner, nodeId)
 }
 
-/** Undefined where nothing tells. */
+/** Returns undefined if the directory does not record an owner. */
 function ownerOf(store: Store): NodeId | undefined {
   const metadata = store.get(METADATA_LOG_ID)
   if (metadata === undefined) return undefined
   const descriptor = decodeDescriptor(metadata.descriptor)
-  // Before groups had descriptors, a node by itself voted for itself alone.
+  // In directories from before groups had descriptors, a standalone node's vote is always for itself.
   if (descriptor === undefined) return metadata.hardState.votedFor
   return descriptor.voters.find(({ directoryId }) => directoryId === store.directoryId)?.nodeId
 }

@@ -1,4 +1,4 @@
-// How the cluster learns of this node: under which addresses clients, operators and the other nodes reach it.
+// Registers this node with the controller, with its addresses for clients, operators and other nodes.
 
 import type { NodeId } from '../base/brand.ts'
 import { hostPort, isWildcard } from '../base/hosts.ts'
@@ -17,16 +17,16 @@ const REGISTER_RETRY_MS = 100
 
 export interface NodeListener {
   readonly name: string
-  /** Where it listens, with the port that was taken. */
+  /** The bound address, with the actual port. */
   readonly host: string
   readonly port: number
-  /** What clients are told to connect to. */
+  /** The address that is advertised to clients. */
   readonly advertisedHost: string
   readonly advertisedPort: number
   readonly securityProtocol: SecurityProtocol
 }
 
-/** Where others find this node's HTTP. Where it listens on all addresses, that names no machine: theirs would answer them. */
+/** The advertised HTTP address. A wildcard host is replaced, because callers would otherwise reach their own machine. */
 function httpAddress(
   http: NetAddress | undefined,
   { cluster }: ChronikOptions,
@@ -51,7 +51,7 @@ export function advertise(listeners: readonly ListenerOptions[], bound: readonly
   })
 }
 
-/** Until the cluster has taken it: before that, clients could not be told where this node is. */
+/** Retries until the registration is committed. Until then, clients cannot learn this node's address. */
 export async function register(
   controller: MetadataView,
   env: Env,
@@ -86,14 +86,14 @@ export async function register(
   await untilDone('to record its machine with', env, () => unlessRemoved(controller.changeMember(change)))
 }
 
-/** What passes: also a full disk gets room again, for which this node may be needed. */
+/** Includes a full controller disk, because space may be freed, possibly with this node's help. */
 const RETRIABLE: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.NOT_CONTROLLER,
   ErrorCode.REQUEST_TIMED_OUT,
   ErrorCode.KAFKA_STORAGE_ERROR,
 ])
 
-/** Until some controller has done it; fails where none ever will. */
+/** Retries a controller command until it succeeds. Throws on a non-retriable error. */
 export async function untilDone(why: string, env: Env, command: () => Promise<CommandResult>): Promise<void> {
   for (;;) {
     const { errorCode, errorMessage } = await command()

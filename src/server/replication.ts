@@ -1,5 +1,4 @@
-// How the node takes part in replication: standalone, or with a Raft listener as a member of a cluster, which it helps to found if that
-// has not happened yet.
+// Opens replication, either standalone or with a Raft listener as a cluster member. A founder first helps to form the cluster if necessary.
 
 import type { NodeId } from '../base/brand.ts'
 import type { LevelRange } from '../base/format-level.ts'
@@ -37,10 +36,10 @@ export interface NodeReplication {
   readonly node: MultiRaft
   /** The founders: the initial voters of the metadata log. */
   readonly voters: readonly Voter[]
-  /** Fixed when the cluster was formed; undefined on a node by itself that starts for the first time. */
+  /** Assigned when the cluster was formed. Undefined on a standalone node's first start. */
   readonly clusterId: string | undefined
   readonly isCluster: boolean
-  /** In a cluster. */
+  /** Absent on a standalone node. */
   readonly losses?: LossAcceptance
   /** Resolves when the node learns that it was removed from its cluster. */
   readonly removed: Promise<void>
@@ -55,9 +54,9 @@ export interface ReplicationOptions {
   readonly store: Store
   readonly dataDir: string
   readonly cluster: ClusterOptions | undefined
-  /** Of this machine. */
+  /** The number of shards on this machine. */
   readonly shards: number
-  /** As advertised. */
+  /** The advertised Kafka ports. */
   readonly kafkaPorts: readonly number[]
   readonly file: MemberFile | undefined
   readonly encryption: Encryption
@@ -65,11 +64,11 @@ export interface ReplicationOptions {
   readonly observer: GroupObserver | undefined
   readonly levels: LevelRange
   readonly closing: Closing
-  /** What the node waits for, asked as long as it does. */
+  /** Receives a function that describes what the node is currently waiting for. */
   readonly onWaiting: (reason: () => string) => void
 }
 
-/** Whole segments go once a snapshot stands for them. */
+/** Segments of the metadata log are deleted once a snapshot covers them. */
 export const METADATA_LOG_CONFIG = {
   segmentBytes: 8 * 1024 * 1024,
   segmentMs: 7 * 24 * 3_600_000,
@@ -95,7 +94,7 @@ function openAlone(options: ReplicationOptions): NodeReplication {
   closing.add('replication', () => node.close())
   const descriptor = node.descriptorOf(METADATA_LOG_ID)
   const voters = descriptor?.voters ?? [{ nodeId, directoryId: store.directoryId }]
-  // Only a member of a cluster begins anew (law R5). By itself it would wait for ever, and be no member any more.
+  // Only a cluster member can recover from peers (law R5). A standalone node would wait forever and lose its membership.
   if (store.suspect) {
     throw new OptionsError(
       `${dataDir} belongs to a cluster node that must recover its data from the other nodes; start it with its --peers or --join`,
@@ -184,7 +183,7 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
   if (clusterId !== undefined) membership.bind(clusterId)
   guard.setFounders(voters)
   const recorded = file && memberOf(file.list, nodeId)
-  // The directory may be another cluster's, mounted in the place of a founder's: its members must have the time to say so.
+  // Another cluster's directory may have been mounted in place of a founder's, so give the members time to report that.
   if (stored !== undefined && recorded !== undefined && !isSameAddress(recorded, self)) {
     await guard.listen()
   }
@@ -250,7 +249,7 @@ function waitsForFormation({ missing, waitsFor }: Formation, cluster: ClusterNod
     : `the cluster is not formed yet; it is waiting for ${cluster.named(missing)}`
 }
 
-/** Also of nodes of which some would do. */
+/** Describes the wait for a controller. Lists all unreachable peers, even if only some of them are needed. */
 export function waitsForMajority(cluster: ClusterNode): string {
   const missing = cluster.peers.filter((peer) => cluster.troubleWith(peer) !== undefined)
   const which = missing.length === 0 ? '' : `; it cannot reach ${cluster.named(missing)}`
@@ -261,11 +260,11 @@ const observing = ({ observer }: ReplicationOptions) => (observer === undefined 
 
 interface StoredCluster {
   readonly voters: readonly Voter[]
-  /** Undefined: the directory was a standalone node's, whose cluster id is only in its metadata. */
+  /** Undefined if the directory belonged to a standalone node, whose cluster id is only in its metadata. */
   readonly clusterId: string | undefined
 }
 
-/** Undefined: the directory has no replica of the metadata. */
+/** Returns undefined if the directory has no replica of the metadata log. */
 function storedCluster(
   { store, nodeId, dataDir, file }: ReplicationOptions,
   node: MultiRaft,

@@ -1,4 +1,4 @@
-// Security settings that would have no effect on this node's listeners. Each stops the start: whoever set one relies on it.
+// Detects security configs that would have no effect on this node's listeners. Each fails startup, because the operator relies on it.
 
 import { encryptionConfigs, STORE_LOCATIONS } from '../base/config/encryption-configs.ts'
 import { listenerConfigName, ownListenerConfigText } from '../base/config/listener-configs.ts'
@@ -20,7 +20,7 @@ const PATHS = [...STORE_LOCATIONS, JWKS_ACCESS.tokenFile, JWKS_ACCESS.caFile]
 /** Whether the value of this security config, also in its per-listener forms, is the path of a file. */
 export const isSecurityPath = (config: string): boolean => PATHS.some((path) => config.endsWith(path))
 
-/** What is wrong and what to do about it; undefined where nothing is. */
+/** Returns what is wrong and how to fix it, or undefined if the configs are valid. */
 export function securityProblem(listeners: readonly Listener[], texts: ConfigTexts): string | undefined {
   const open = listeners.find(({ name, securityProtocol }) => securityProtocol === undefined && promisesSecurity(name))
   if (open !== undefined) {
@@ -58,7 +58,7 @@ function perListenerProblem(listeners: readonly Listener[], name: string, text: 
   }
   const protocol = listener.securityProtocol ?? 'PLAINTEXT'
   if (isTls ? encrypts(protocol) : asksForLogin(protocol)) return undefined
-  // These ask for nothing.
+  // These values enforce nothing, so they are harmless.
   if (text === '' || (config === CLIENT_AUTH && text === 'none')) return undefined
   const wanted = isTls && protocol === 'PLAINTEXT' ? 'SSL' : 'SASL_SSL'
   return (

@@ -5,12 +5,12 @@ import type { ReadyWhen } from '../admin/health.ts'
 import type { ShardMetrics } from '../admin/metrics/shard-metrics.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 
-/** The progress of a controlled shutdown. A machine is as far as its slowest shard. */
+/** The stages of a controlled shutdown. A machine's stage is that of its slowest shard. */
 export const StopStage = { NEEDED: 0, SPARE: 1, HANDED_OVER: 2, DONE: 3 } as const
 export type StopStage = (typeof StopStage)[keyof typeof StopStage]
 
 export interface MachineStop {
-  /** Resolves with the turn in the stop order that all shards of the machine take. */
+  /** Resolves with the position in the stop order that all shards of the machine share. */
   agreeOnTurn(ownTurn: number): Promise<number>
   /** Reports this shard's stage, and returns the machine's. */
   agreeOnStage(own: StopStage): StopStage

@@ -1,5 +1,5 @@
-// What a node asks the leader of a partition on behalf of share groups: to append dead letters, to
-// resume those that a group owes, and for the figures that only the leader has. A request to this node itself takes no RPC.
+// The share group RPC to a partition's leader: append dead letters, resume pending ones, and get statistics that only the leader has.
+// Calls to this node itself bypass the network.
 
 import type { NodeId } from '../base/brand.ts'
 import { Level } from '../base/format-level.ts'
@@ -59,7 +59,7 @@ export type LeaderFigures = CallResponse['described'][number]
 
 /** The share partitions of this node. */
 interface LedSharePartitions {
-  /** What is in memory of it. */
+  /** Returns the share partition if it is in memory. */
   get(id: SharePartitionId): { readonly acquiredCount: number; readonly deadLetterError: string | null } | undefined
   resumeDeadLetters(id: SharePartitionId, source: ShareSource): void
 }
@@ -78,13 +78,13 @@ export class ShareLeaderCalls {
     SHARE_PARTITION_RPC.serve(cluster.calls, (request) => this.#serve(request))
   }
 
-  /** Resolves with 0 once the batch is committed. After an error it may be in the log all the same. */
+  /** Resolves with NONE once the batch is committed. After an error, the batch may still be in the log. */
   async append(to: ShareTopicPartition, batch: Uint8Array): Promise<ShareOutcome> {
     const response = await this.#call(this.#cluster.leaderOf(to), { ...NO_REQUEST, appends: [{ ...to, batch }] })
     return (response?.appended[0] as ShareOutcome | undefined) ?? NO_LEADER
   }
 
-  /** In the order given; -1 where no leader responds. */
+  /** Returns the leaders' statistics in the order of `ids`, with -1 where no leader responds. */
   async describe(ids: readonly Described[]): Promise<LeaderFigures[]> {
     const figures = ids.map(() => UNKNOWN)
     const byLeader = Map.groupBy(ids.keys(), (i) => this.#cluster.leaderOf(ids[i]!))
@@ -96,7 +96,7 @@ export class ShareLeaderCalls {
     return figures
   }
 
-  /** Has the leaders write the dead letters that these owe. Nothing is confirmed: the share coordinator asks again. */
+  /** Asks the leaders to write these share partitions' pending dead letters. Fire-and-forget, because the share coordinator repeats it. */
   resumeDeadLetters(ids: readonly SharePartitionId[]): void {
     for (const [leader, led] of Map.groupBy(ids, (id) => this.#cluster.leaderOf(id))) {
       for (let i = 0; i < led.length; i += RESUMES_PER_CALL_MAX) {
@@ -117,7 +117,7 @@ export class ShareLeaderCalls {
       const source = this.#cluster.source(id)
       if (source !== undefined) this.#partitions().resumeDeadLetters(id, source)
     }
-    // The log takes the bytes over, so they must not be part of a frame.
+    // Copy the batch out of the RPC frame, because the log takes ownership of the bytes.
     const appended = appends.map(async (to) => this.#cluster.source(to)?.append(new Uint8Array(to.batch)) ?? NO_LEADER)
     const described = describes.map((id) => this.#describe(id))
     return { appended: await Promise.all(appended), described: await Promise.all(described) }
@@ -128,7 +128,7 @@ export class ShareLeaderCalls {
     if (source === undefined || (await source.confirmLeadership()) !== ErrorCode.NONE) return UNKNOWN
     const isolation = this.#cluster.groupConfigs(id.groupId)['share.isolation.level']
     const from = Math.max(startOffset, source.logStartOffset)
-    // Deleted offsets are skipped too.
+    // Offsets deleted by retention also count as skipped.
     const skipped =
       startOffset < 0 ? 0 : from - startOffset + (await source.countSkipped(from, isolation === 'read_committed'))
     const loaded = this.#partitions().get(id)

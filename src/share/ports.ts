@@ -12,7 +12,7 @@ export interface SharePartitionId extends ShareTopicPartition {
   readonly groupId: string
 }
 
-/** Also Kafka's key of a share partition, whose hash selects the partition of `__share_group_state`. */
+/** Matches Kafka's share partition key, whose hash selects the partition of `__share_group_state`. */
 export function sharePartitionKey({ groupId, topicId, partition }: SharePartitionId): string {
   return `${groupId}:${topicId}:${partition}`
 }
@@ -30,7 +30,7 @@ export interface SourceRead {
   readonly records: StoredBytes | undefined
   /** The aborted transactions that overlap the batches; empty unless the read was `read_committed`. */
   readonly aborted: readonly { readonly producerId: number; readonly firstOffset: number }[]
-  /** Set in place of `records` where they are in tiered storage. Never rejects. */
+  /** Set instead of `records` if they are in tiered storage. Never rejects. */
   readonly readRemote?: () => Promise<SourceRead>
 }
 
@@ -40,21 +40,24 @@ export interface ShareSource {
   /** Undefined unless this node leads the partition. */
   readonly leaderEpoch: number | undefined
   readonly logStartOffset: number
-  /** Ascending. An accepted loss begins an era of leader epochs, and the offsets from its start on hold other records than before. */
+  /**
+   * The start offset of each era of leader epochs, ascending. An accepted data loss starts an era, which reuses offsets for new
+   * records.
+   */
   readonly eraStarts: readonly { readonly era: number; readonly startOffset: number }[]
-  /** A restore is filling the log; nothing may be delivered. */
+  /** True while a restore is filling the log. Nothing may be delivered meanwhile. */
   readonly isRestoring: boolean
   /** The high watermark, or the last stable offset; -1 while that is not known. */
   endOffset(readCommitted: boolean): number
-  /** A lower bound of the markers, and under `read_committed` the aborted records, from `from` up to the high watermark. */
+  /** A lower bound on the number of markers (plus aborted records under `read_committed`) between `from` and the high watermark. */
   countSkipped(from: number, readCommitted: boolean): Promise<number>
-  /** At least one batch, if there is any below `endOffset`. */
+  /** Returns at least one batch if there is any below `endOffset`. */
   read(from: number, maxBytes: number, readCommitted: boolean): SourceRead | Promise<SourceRead>
   /** The offset of the first record at or after the time; -1 if there is none. */
   offsetAt(timestampMs: number): Promise<{ readonly error: ErrorCode; readonly offset: number }>
-  /** Resolves with 0 once a majority has confirmed this leadership, and `endOffset` is not stale (law R9). */
+  /** Resolves with NONE once a majority has confirmed this leadership, so that `endOffset` is not stale (law R9). */
   confirmLeadership(): Promise<ErrorCode>
-  /** `onProgress` is called when an offset or the leadership changes, while the log takes a step. Returns a function that stops it. */
+  /** Calls `onProgress` from within the log's step whenever an offset or the leadership changes. Returns a function that unsubscribes. */
   watch(onProgress: () => void): () => void
   countFetched(bytes: number): void
   /** Appends a batch as a producer with `acks=all` would, and resolves when it is committed. */
@@ -65,16 +68,16 @@ export interface ShareTopic {
   readonly topicId: string
   readonly name: string
   readonly partitionCount: number
-  /** `errors.deadletterqueue.group.enable` */
+  /** The topic's `errors.deadletterqueue.group.enable` config. */
   readonly acceptsDeadLetters: boolean
   readonly batchBytesMax: number
 }
 
 export interface ShareCluster {
   readonly nodeId: NodeId
-  /** Undefined where there are no other nodes. */
+  /** Undefined if there are no other nodes. */
   readonly calls: RpcTransport | undefined
-  /** The other nodes that are up; none below `Level.SHARE_PAUSES`. */
+  /** The other live nodes. Empty below feature level `Level.SHARE_PAUSES`. */
   pausablePeers(): readonly NodeId[]
   brokerConfigs(): BrokerConfigs
   groupConfigs(groupId: string): GroupConfigs
@@ -89,6 +92,6 @@ export interface ShareCluster {
   /** Resolves with true once this node's metadata has everything that was committed before the call. */
   catchUp(): Promise<boolean>
   leaderOf(partition: ShareTopicPartition): NodeId | undefined
-  /** Undefined where this node has no open replica. */
+  /** Returns undefined if this node has no open replica of the partition. */
   source(partition: ShareTopicPartition): ShareSource | undefined
 }

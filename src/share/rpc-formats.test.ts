@@ -1,4 +1,5 @@
-// The fixtures never change. `CHRONIK_WRITE_FIXTURE=NAME node --test` of this file wrote each.
+// Wire compatibility of the share RPCs. The fixtures must never change. Each was written by running this file with
+// `CHRONIK_WRITE_FIXTURE=NAME node --test`.
 
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -25,7 +26,7 @@ function sample<Value, Context>(body: RpcBody<Value, Context>, value: NoInfer<Va
   return { value, hex, decode: (bytes: Uint8Array): unknown => body.decode(bytes, undefined as Context) }
 }
 
-test('the RPCs of level 10 are read and written as they were', () => {
+test('the RPC formats of feature level 10 are unchanged', () => {
   const eraStarts = [{ era: 1, startOffset: 8 }]
   const samples = [
     sample(SHARE_STATE_RPC.request, {
@@ -47,7 +48,7 @@ test('the RPCs of level 10 are read and written as they were', () => {
   checkFixture('share-rpc', samples)
 })
 
-test('the RPC of level 15 is read and written as it was', () => {
+test('the RPC format of feature level 15 is unchanged', () => {
   checkFixture('share-pause', [
     sample(SHARE_PAUSE_RPC.request, { groupId: 'workers', memberId: 'm', durationMs: 3000 }),
     sample(SHARE_PAUSE_RPC.response, { isIdle: true }),

@@ -1,4 +1,4 @@
-// What operators see of a share partition: the share coordinator's durable state, joined with what the partition's leader knows.
+// A share partition's statistics for operators: the share coordinator's durable state, combined with what the partition's leader knows.
 
 import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
@@ -6,19 +6,19 @@ import type { LeaderFigures } from './leader-calls.ts'
 import type { DeliveryTotals } from './state/share-state.ts'
 import type { ReportedState } from './state/state-commands.ts'
 
-/** Counts are of offsets, less known markers. -1: the start offset is not chosen yet, or the partition's leader did not respond. */
+/** Counts are in offsets, minus known markers. They are -1 if the start offset is not chosen yet or the leader did not respond. */
 export interface SharePartitionFigures extends ShareTopicPartition, DeliveryTotals {
   readonly topic: string
-  /** Not below the log start offset, although the stored one follows that only while the group has consumers. */
+  /** Clamped to the log start offset, because the stored start offset follows it only while the group has consumers. */
   readonly startOffset: number
   readonly leaderEpoch: number
   /** The high watermark. */
   readonly endOffset: number
-  /** Not done yet: `waiting`, `inFlight` and `awaitingDeadLetter` together. */
+  /** Unfinished records: the sum of `waiting`, `inFlight` and `awaitingDeadLetter`. */
   readonly lag: number
-  /** For their first delivery or a later one, also during a back-off. */
+  /** Records awaiting delivery or redelivery, including those in a back-off. */
   readonly waiting: number
-  /** Locked by consumers. */
+  /** Records locked by consumers. */
   readonly inFlight: number
   readonly awaitingDeadLetter: number
   /** Why dead letters can't be written now. */
@@ -26,9 +26,9 @@ export interface SharePartitionFigures extends ShareTopicPartition, DeliveryTota
 }
 
 export interface ShareGroupFigures {
-  /** Of the share coordinators; then there are no partitions. */
+  /** An error from a share coordinator. If there is one, `partitions` is empty. */
   readonly errorCode: ErrorCode
-  /** Those that the group has state for, by topic name and partition. */
+  /** The partitions that the group has state for, sorted by topic name and partition. */
   readonly partitions: readonly SharePartitionFigures[]
 }
 
@@ -37,7 +37,7 @@ export function shareLag(
   { logStartOffset, endOffset, skipped }: Pick<LeaderFigures, 'logStartOffset' | 'endOffset' | 'skipped'>,
 ): number {
   if (startOffset < 0 || endOffset < 0) return -1
-  // Completed offsets may be among those that retention has deleted, and may be markers.
+  // Take the maximum, not the sum, because completed offsets may include deleted offsets and markers.
   const doneCount = Math.max(deliveryCompleteCount, logStartOffset - startOffset, skipped)
   return Math.max(0, endOffset - startOffset - doneCount)
 }

@@ -37,9 +37,9 @@ export interface ShareMetricSources {
   readonly partitions: Pick<SharePartitions, 'all'>
   readonly sessionCount: () => number
   readonly cacheBytes: () => number
-  /** The high watermark of a partition, wherever it is led; undefined: not known. */
+  /** Returns a partition's high watermark, whichever node leads it, or undefined if it is unknown. */
   readonly endOf: (topic: string, partition: number) => number | undefined
-  /** A lower bound of the offsets ahead for which no record is delivered, including those below the log start offset. */
+  /** A lower bound on the remaining offsets that hold no deliverable record, including those below the log start offset. */
   readonly skippedFrom: (position: SharePosition) => number
 }
 

@@ -1,5 +1,5 @@
-// The data path of share groups (KIP-932) on one node: the share partitions of the partitions that it leads, their consumers' sessions,
-// and its share coordinator. Membership is the group coordinator's (`src/groups/share`).
+// The data path of share groups (KIP-932) on one node: the share partitions that it leads, their consumers' sessions, and its share
+// coordinator. Membership is handled by the group coordinator (`src/groups/share`).
 
 import type { Metrics } from '../base/metrics/registry.ts'
 import { BoundLog } from '../env/bound-log.ts'
@@ -33,7 +33,7 @@ export interface ShareOptions {
 
 export class Share {
   readonly requests: ShareRequests
-  /** For the group coordinator. */
+  /** The group coordinator's interface to share state. */
   readonly state: ShareStateAdmin
   readonly coordinator: ShareCoordinator
   readonly #cluster: ShareCluster
@@ -61,7 +61,7 @@ export class Share {
     })
   }
 
-  /** The figures of the given partitions, or of all that the group has. Works from any node. */
+  /** Returns statistics for the given partitions, or for all of the group's. Works from any node. */
   async describe(groupId: string, partitions?: readonly ShareTopicPartition[]): Promise<ShareGroupFigures> {
     const { errorCode, states } = await this.state.list(groupId, partitions)
     const leaders = await this.#leaders.describe(
@@ -104,7 +104,7 @@ export class Share {
     for (const partition of [...this.#partitions.all()]) partition.onConfigsChanged()
   }
 
-  /** After the clients' connections are closed. */
+  /** Call this after the client connections are closed. */
   close(): void {
     this.requests.close()
     this.#partitions.close()

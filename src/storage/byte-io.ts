@@ -1,16 +1,16 @@
-// Big-endian readers and writers for the store's own file formats. Offsets and positions are 64-bit on disk and safe
-// integers in memory; the edge is here, and it is checked here.
+// Big-endian readers and writers for the store's own file formats. Offsets and positions are 64-bit on disk and safe integers in
+// memory. This file converts between them and checks the range.
 
 import { assert } from '../base/assert.ts'
 
 const TWO_32 = 0x1_0000_0000
 
-/** Thrown by the reader for bytes that can't be what they claim; callers turn it into their own error. */
+/** Thrown when stored bytes are malformed. Callers translate it into their own error. */
 export class FormatError extends Error {
   override readonly name = 'FormatError'
 }
 
-/** Written by a later version: nothing is damaged. */
+/** The data is intact, but was written in a newer format. */
 export class NewerFormatError extends FormatError {}
 
 function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
@@ -19,7 +19,7 @@ function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
 
 export class ByteWriter {
   #buffer: Buffer
-  /** Of the buffer: several times as fast as its own methods, and a checkpoint has a million numbers. */
+  /** A view of the buffer. It is several times faster than Buffer's methods, which matters for a checkpoint's million numbers. */
   #numbers: DataView
   #length = 0
 

@@ -1,5 +1,5 @@
-// Segments, indexes, journal files, checkpoints and snapshots in words, for people who look for what went wrong. Pure
-// functions of the bytes: nothing is opened or repaired, and damage is a line like any other.
+// Renders segments, indexes, journal files, checkpoints and snapshots as text, for troubleshooting. These are pure functions of the
+// bytes. They open and repair nothing, and report damage as an ordinary line.
 
 import { crc32c } from '../base/crc32c.ts'
 import type { EpochStart } from '../base/epoch-table.ts'
@@ -34,7 +34,7 @@ import { OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES } from './indexes/segment-index.ts
 import type { StoredHardState } from './store.ts'
 import { TXNINDEX_ENTRY_BYTES, txnIndexEntryAt } from './indexes/txnindex-format.ts'
 
-/** One line per batch of a `.log` file, and one for the first bytes that are no batch. */
+/** One line per batch of a `.log` file, and a last line for any bytes that don't form a batch. */
 export function* dumpSegment(bytes: Uint8Array): Generator<string> {
   let at = 0
   while (at + BATCH_HEADER_BYTES <= bytes.length) {
@@ -93,7 +93,7 @@ export function* dumpTimeIndex(bytes: Uint8Array, baseOffset: number): Generator
   }
 }
 
-/** The head, then each whole frame with its records, wherever in the file it lies; older ones show up as stale. */
+/** Dumps the header, then every intact frame in the file with its records. Frames from an earlier use of the file are marked stale. */
 export function* dumpJournalFile(bytes: Uint8Array): Generator<string> {
   const head = decodeSlotHead(bytes)
   if (head === undefined) {
@@ -130,7 +130,7 @@ export function* dumpJournalFile(bytes: Uint8Array): Generator<string> {
   }
 }
 
-/** What the node knew at its last checkpoint, log by log. Throws FormatError where `decodeCheckpoint` does. */
+/** Dumps the node's state at the checkpoint, log by log. Throws FormatError if `decodeCheckpoint` does. */
 export function* dumpCheckpoint(bytes: Uint8Array): Generator<string> {
   const { cursor, state } = decodeCheckpoint(bytes)
   const { generation, nextLsn, sequence, position } = cursor

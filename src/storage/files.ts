@@ -1,8 +1,8 @@
-// Small whole files: read at once, replaced atomically.
+// Helpers for small files that are read in one go and replaced atomically.
 
 import { DiskError, type Disk } from '../env/disk.ts'
 
-/** Undefined when there is no such file. */
+/** Returns undefined if the file does not exist. */
 export async function readFileIfThere(disk: Disk, path: string): Promise<Uint8Array | undefined> {
   try {
     return await readWholeFile(disk, path)
@@ -47,7 +47,7 @@ export async function writeFileWhole(
   await disk.syncDirectory(directory)
 }
 
-/** An empty file of that name, created or cut. */
+/** Opens an empty file, creating or truncating it as needed. */
 export async function openTruncated(disk: Disk, path: string): Promise<Awaited<ReturnType<Disk['open']>>> {
   try {
     return await disk.open(path, 'create')

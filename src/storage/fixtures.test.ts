@@ -1,5 +1,6 @@
-// Data directories as earlier versions wrote them, opened for ever. A new format version adds a folder; none is changed.
-// `CHRONIK_WRITE_FIXTURE=v<n> node --test src/storage/fixtures.test.ts` writes the folder of a version that has none yet.
+// Tests that data directories written by every earlier version can still be opened. A new format version adds a fixture folder, and
+// existing ones never change.
+// `CHRONIK_WRITE_FIXTURE=v<n> node --test src/storage/fixtures.test.ts` writes the folder for a version that has none yet.
 
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
@@ -27,7 +28,7 @@ const SIZES: Partial<StoreOptions> = {
 }
 const CONFIG = { segmentBytes: 4000, segmentMs: 604_800_000, indexIntervalBytes: 200 }
 
-/** The batches of the fixture's log `a`, by what decides them. */
+/** The parameters of the batches in the fixture's log `a`. */
 const BATCHES = [
   [0, 1, 700],
   [2, 1, 2500],
@@ -76,7 +77,7 @@ async function write(store: Store): Promise<void> {
   await store.flush()
 }
 
-/** A log that was replaced by what starts further on. */
+/** Writes a log that an install has replaced with one that starts at a later offset. */
 async function writeInstalled(store: Store): Promise<void> {
   const log = store.create(asLogId('installed'), { directory: 'installed-0', config: CONFIG })
   log.startEpoch(asLeaderEpoch(1))
@@ -96,7 +97,7 @@ async function writeInstalled(store: Store): Promise<void> {
   await store.flush()
 }
 
-/** A log of three segments, of which the first two were written anew as one. */
+/** Writes a log of three segments, the first two of which compaction has merged. */
 async function writeCompacted(store: Store): Promise<void> {
   const log = store.create(asLogId('compacted'), { directory: 'compacted-0', config: CONFIG })
   log.startEpoch(asLeaderEpoch(1))
@@ -112,7 +113,7 @@ async function writeCompacted(store: Store): Promise<void> {
 
 const installedBatch = (): Uint8Array => testBatch({ baseOffset: 40, epoch: 5, payloadBytes: 70 })
 
-/** What came with later versions. */
+/** Checks the features that later versions added. */
 async function checkAdditions(store: Store, version: number): Promise<void> {
   const log = store.get(asLogId('a'))
   assert.equal(store.level, version < 3 ? Level.FIRST : Level.SAID)
@@ -171,14 +172,14 @@ if (requested !== undefined) {
       const store = await openStore(nodeEnv(), { ...SIZES, directory: live })
       await store.raiseLevel(Level.SAID)
       await write(store)
-      // As a kill would leave it: tails in the journal, segments, a checkpoint of the start only.
+      // Copy the directory as a kill would leave it: tails in the journal, segments, and only the startup checkpoint.
       cpSync(live, target, { recursive: true, filter: (path) => !path.endsWith('/lock') })
       await store.close()
     })
   })
 }
 
-test('there is a fixture of the version that is written now', () => {
+test('the current storage version has a fixture', () => {
   assert.ok(readdirSync(FIXTURES).includes(`v${STORAGE_VERSION}`))
 })
 

@@ -1,4 +1,4 @@
-// What is written with a magic number, a version and a checksum is believed only with all of them right.
+// Tests that a stored structure is accepted only if its magic number, version and checksum are all valid.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -21,7 +21,7 @@ function changed(bytes: Uint8Array, at: number, value: number): Uint8Array {
   return copy
 }
 
-test('a checkpoint', () => {
+test('a checkpoint is accepted only if it is intact', () => {
   const cursor = { generation: GENERATION, nextLsn: 5, previousCrc: 9, sequence: 3, position: 64 }
   const bytes = encodeCheckpoint({ cursor, state: new NodeState() })
   assert.deepEqual(decodeCheckpoint(bytes).cursor, cursor)
@@ -39,7 +39,7 @@ test('a checkpoint', () => {
   }
 })
 
-/** As the first version wrote it, before logs had descriptors and segments revisions. */
+/** A version 1 checkpoint, from before logs had descriptors and segments had revisions. */
 const CHECKPOINT_V1 = [
   '434843500001000000000128f496c6af000000040000004d000000000000000500000009000000000000',
   '0003000000000000004000000000000000030000000100000000000000020001610009746f7069632d30',
@@ -51,7 +51,7 @@ const CHECKPOINT_V1 = [
   '000300000000000000800000006400000063',
 ].join('')
 
-test('a checkpoint of version 1', () => {
+test('a version 1 checkpoint is still readable', () => {
   const { cursor, state } = decodeCheckpoint(Buffer.from(CHECKPOINT_V1, 'hex'))
   const expected = { nextLsn: 5, previousCrc: 9, sequence: 3, position: 64 }
   assert.deepEqual(cursor, { generation: GENERATION, ...expected })
@@ -86,7 +86,7 @@ test('a checkpoint of version 1', () => {
   )
 })
 
-/** As of level 6, of a log that begins inside of its first segment. */
+/** A feature level 6 checkpoint of a log whose local start offset is inside its first segment. */
 const CHECKPOINT_V3 = [
   '4348435000030000000000e8bbec1869000000040000004d000000000000000500000009000000000000',
   '0003000000000000004000000000000000030000000100000000000000020001610009746f7069632d30',
@@ -96,7 +96,7 @@ const CHECKPOINT_V3 = [
   '0a0000000000000190000000000000000b000000000000000a00000000000000000100000000',
 ].join('')
 
-test('a checkpoint of version 3, which is written only where one of version 2 would not say enough', () => {
+test('a version 3 checkpoint is written only if version 2 cannot hold the state', () => {
   const checkpoint = decodeCheckpoint(Buffer.from(CHECKPOINT_V3, 'hex'))
   const [log] = checkpoint.state.logs.values()
   assert.ok(log !== undefined)
@@ -110,7 +110,7 @@ test('a checkpoint of version 3, which is written only where one of version 2 wo
   assert.deepEqual([again?.logStart, again?.localStart], [7, 7])
 })
 
-test('a snapshot', () => {
+test('a snapshot is accepted only if it is intact', () => {
   const at = { epoch: asLeaderEpoch(3), offset: asOffset(8) }
   const bytes = encodeSnapshot(at, Buffer.from('body'))
   assert.equal(Buffer.from(decodeSnapshot(bytes, at) ?? []).toString(), 'body')
@@ -123,14 +123,14 @@ test('a snapshot', () => {
   assert.equal(decodeSnapshot(bytes.subarray(0, 20), at), undefined)
 })
 
-test('a batch of another magic, which its own CRC does not cover', () => {
+test('a batch with the wrong magic byte is rejected, although its CRC does not cover that byte', () => {
   const batch = testBatch({ baseOffset: 0, epoch: 1 })
   const where = { position: 0, end: batch.length, offsetMin: 0 }
   assert.equal(checkedSummary(batch, 0, where).bytes, batch.length)
   assert.throws(() => checkedSummary(changed(batch, MAGIC_AT, 1), 0, where), StoreError)
 })
 
-test('a frame whose number is beyond what a number can say', () => {
+test('a frame whose LSN is not a safe integer is rejected', () => {
   const frame = { dataBytes: 0, records: 0, generation: GENERATION, lsn: 7, previousCrc: 0 }
   const { bytes } = encodeFrameHead(frame, new Uint8Array())
   assert.equal(decodeFrameHead(bytes, 0)?.lsn, 7)

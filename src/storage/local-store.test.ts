@@ -1,4 +1,4 @@
-// How a store ends: cleanly, with all of its logs in segments, or at once where it can't be trusted any more.
+// Tests how a store stops: cleanly, with all logs written back to segments, or immediately if it can no longer be trusted.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,7 +8,7 @@ import { append, create, DIRECTORY, found, World } from './testing/world.ts'
 
 const IDENTITY = `${DIRECTORY}/chronik.json`
 
-test('a clean stop leaves everything in segments, what was accepted last too', async () => {
+test('a clean stop leaves everything in segments, including the last accepted appends', async () => {
   const world = new World()
   const store = await world.open()
   const log = create(store)
@@ -29,7 +29,7 @@ test('nothing is written once the store has closed, however many logs were being
     const store = await world.open({ ...roomy, journalBytesMax: 1 << 22 })
     for (let i = 0; i < 800; i++) append(create(store, `log-${i}`))
     await world.do(store.flush())
-    // Two logs are being written back. The record that says so of the later one comes late to the journal.
+    // Two logs are being written back, and the second one's extent record reaches the journal late.
     world.disk.holds = ({ operation, path }) => operation === 'sync' && path.endsWith('.log')
     const closing = store.close()
     await world.pass(100)
@@ -59,7 +59,7 @@ test('a clean stop on a slow disk ends soon, and loses nothing', async () => {
   const startedMs = world.simulation.nowMs
   await world.do(store.close())
   const tookMs = world.simulation.nowMs - startedMs
-  // The writebacks have 400 ms. After them come those under way, the journal and the checkpoint: a few syncs of up to 100 ms.
+  // Writebacks get 400 ms. Running writebacks, the journal and the checkpoint then add a few fsyncs of up to 100 ms each.
   assert.ok(tookMs < 1500, `it took ${tookMs} ms`)
   world.host.powerCut('lose')
   const again = await world.open(options)
@@ -68,7 +68,7 @@ test('a clean stop on a slow disk ends soon, and loses nothing', async () => {
   }
 })
 
-test('a stop that can not write its checkpoint ends the process instead of going by as clean', async () => {
+test('a stop that cannot write its checkpoint ends the process instead of appearing clean', async () => {
   const world = new World()
   const store = await world.open()
   append(create(store))
@@ -79,7 +79,7 @@ test('a stop that can not write its checkpoint ends the process instead of going
   assert.equal(world.host.alive, false)
 })
 
-test('a checkpoint in the background that can not be written ends the process', async () => {
+test('a failed background checkpoint ends the process', async () => {
   const world = new World()
   const sizes = { journalFileBytes: 4096, journalFirstFileBytes: 4096, journalBytesMax: 16_384 }
   const store = await world.open(sizes)
@@ -93,7 +93,7 @@ test('a checkpoint in the background that can not be written ends the process', 
   assert.equal(world.host.fatals.length, 1)
 })
 
-test('a directory whose identity was lost is refused again and again, and nothing is written to it', async () => {
+test('a directory that has lost its identity file is rejected every time, and never written to', async () => {
   const world = new World()
   append(create(await world.open()))
   world.host.kill()
@@ -111,13 +111,13 @@ test('a directory whose identity was lost is refused again and again, and nothin
   assert.equal(await world.bytesOf(IDENTITY), undefined)
 })
 
-test('a frame that can not be written or synced ends the process, and is told to nobody', async () => {
+test('a failed frame write or fsync ends the process, and the frame is never reported as durable', async () => {
   for (const operation of ['write', 'sync'] as const) {
     const world = new World()
     const store = await world.open()
     const log = create(store)
     await world.do(store.flush())
-    // The journal has its spare files by then: nothing else fails.
+    // Wait until the journal has its spare files, so that no other write hits the fault.
     await world.pass(100)
     const told: unknown[] = []
     log.onDurable((durable) => told.push(durable))

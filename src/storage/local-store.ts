@@ -1,4 +1,4 @@
-// The store: wires journal, segments, caches and maintenance together and hands out logs.
+// The store: wires together the journal, segments, caches and maintenance, and provides access to the logs.
 
 import { assert } from '../base/assert.ts'
 import { Level } from '../base/format-level.ts'
@@ -51,7 +51,7 @@ import { TailCache } from './cache/tail-cache.ts'
 import { stricterTombstone } from './journal/tombstone.ts'
 import { Writebacks } from './cache/writebacks.ts'
 
-/** A clean stop writes tails back for so long: each costs a sync, and some disks are slow. The journal keeps the rest. */
+/** The time limit for writing tails back at shutdown, because each costs an fsync and some disks are slow. The rest stay in the journal. */
 const CLOSE_WRITEBACK_MS_MAX = 400
 
 export class LocalStore implements Store {
@@ -62,7 +62,7 @@ export class LocalStore implements Store {
   readonly generation: number
   #suspect: boolean
   #level: number
-  /** Writes of the identity file run one after the other. Never rejects. */
+  /** Serializes writes of the identity file. Never rejects. */
   #identityWritten: Promise<void> = Promise.resolve()
   readonly #env: StoreEnv
   readonly #options: StoreOptions
@@ -86,7 +86,7 @@ export class LocalStore implements Store {
   readonly #rewrites: Rewrites
   readonly #host: LogOwner
   readonly #logs = new Map<LogId, Log>()
-  /** As accepted; those of `#state` follow with the journal. */
+  /** The accepted tombstones. Those in `#state` lag behind until they are journaled. */
   readonly #tombstones: Map<LogId, StoredHardState>
   /** Dropped logs whose drop is not durable yet. */
   readonly #dropping = new Set<Log>()
@@ -194,7 +194,10 @@ export class LocalStore implements Store {
     return this.#suspect
   }
 
-  /** The mark first: once the directory has the name, nothing of it counts without. */
+  /**
+   * Makes this empty directory the replacement of a lost one. The suspect marker is written first, so the new id never exists without
+   * it.
+   */
   async takePlace(presentId: string, known: readonly string[]): Promise<void> {
     assert(this.#logs.size === 0, 'a directory that holds something takes no place')
     await beginAsSuspect(this.#env, this.#directory)
@@ -220,7 +223,7 @@ export class LocalStore implements Store {
 
   #changeIdentity(change: () => Promise<void>): Promise<void> {
     const writing = this.#identityWritten.then(change)
-    // Whoever asked hears of a failure.
+    // The caller gets the error from the returned promise.
     this.#identityWritten = writing.catch(() => undefined)
     return writing
   }
@@ -247,7 +250,7 @@ export class LocalStore implements Store {
     if (this.#logs.has(id)) throw new StoreError('exists', `log ${id} already exists`)
     const incarnation = this.#state.nextIncarnation
     const directory = `${options.directory}.${incarnation}`
-    // The controller has assigned the replica already, as a leader has accepted replicated bytes.
+    // Admit it like replicated data, because the controller has already assigned the replica.
     this.#space.admit(0, this.#options.priorityOf(directory), 'replicated')
     this.#state.nextIncarnation++
     const log = this.#newLog(new LogState({ incarnation, id, directory, config: options.config, descriptor }), false)
@@ -278,7 +281,7 @@ export class LocalStore implements Store {
 
   removeTombstone(id: LogId): void {
     this.#checkOpen()
-    // Without an accepted one, a journaled tombstone belongs to a creation that is still queued.
+    // If there is no accepted tombstone, a journaled one belongs to a creation that is still queued, and must stay.
     if (!this.#tombstones.delete(id)) return
     this.#state.tombstones.delete(id)
     for (const log of this.#dropping) if (log.id === id) log.queue.cancelTombstone()
@@ -330,11 +333,11 @@ export class LocalStore implements Store {
     await this.#repairs.close()
     await this.flush()
     this.#maintenance.stopCheckpoints()
-    // Tails, then index files, so that the next start has little to read.
+    // Write back tails, then seal indexes, so that the next startup has little to read.
     const untilMs = this.#env.clock.monotonicMs() + CLOSE_WRITEBACK_MS_MAX
     await this.#writebacks.close(untilMs)
     await this.#logFiles.idle()
-    // What was written counts, and the journal is at rest, once its extents are in there.
+    // Flush again, because the writebacks take effect only once their extents are journaled.
     await this.flush()
     await this.#maintenance.sealIndexes(untilMs)
     for (const log of this.#logs.values()) log.lifecycle.close('the store was closed')
@@ -349,7 +352,7 @@ export class LocalStore implements Store {
     this.#reads.close()
     await this.#files.close()
     await this.#slots.close()
-    // The next to open the directory must not meet this one in the same file.
+    // Finish these writes before unlocking, or they could race with the next process that opens the directory.
     await this.#identityWritten
     await this.levelAge.idle()
     await this.#lock.release()
@@ -437,12 +440,12 @@ export class LocalStore implements Store {
     })
   }
 
-  /** Its drop is durable. What is still being written is waited for by `close`. */
+  /** Forgets a log whose drop is durable. `close` still waits for its outstanding writes. */
   #forget(log: Log): void {
     this.#dropping.delete(log)
     Promise.all([this.#snapshots.get(log)?.idle(), log.txnIndex.idle()]).then(
       () => this.#snapshots.delete(log),
-      () => undefined, // whoever saved one was told, and so will be whoever closes
+      () => undefined, // the error is reported to the caller of the save, and again on close
     )
   }
 
@@ -464,7 +467,7 @@ export class LocalStore implements Store {
     return snapshots
   }
 
-  /** After a full disk: room in the journal again, and segments may be written again. */
+  /** Recovers from a full disk: frees journal space and resumes segment writes. Returns false if the journal is still full. */
   async #retryFull(): Promise<boolean> {
     if (!(await this.#maintenance.tryRoom())) return false
     for (const log of this.#logs.values()) {

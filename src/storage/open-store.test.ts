@@ -1,5 +1,5 @@
-// The store over the simulated disk: what it promises call by call, and the cases that were once wrong. The random mix of
-// everything, with crashes anywhere, is in verify/storage.
+// Tests the store's guarantees, call by call, on the simulated disk, plus regression cases. The randomized tests with crashes at any
+// point are in verify/storage.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -20,7 +20,7 @@ function append(log: StoredLog, payloadBytes = 100, count = 1, timestampMs = 100
   return batch
 }
 
-test('what was flushed is there after a power cut, small and large, in order', async () => {
+test('flushed appends, small and large, survive a power cut in order', async () => {
   const world = new World()
   const store = await world.open()
   const log = create(store)
@@ -35,7 +35,7 @@ test('what was flushed is there after a power cut, small and large, in order', a
   assert.deepEqual(await world.read(again, asOffset(0)), Buffer.concat(sent))
 })
 
-test('the identity stays, the generation grows', async () => {
+test('a restart keeps the identity and increases the generation', async () => {
   const world = new World()
   const first = await world.open()
   world.host.kill()
@@ -73,7 +73,7 @@ test('a truncation and the entries after it survive together or not at all', asy
   }
 })
 
-test('what was truncated never comes back, what replaced it stays, in the same file range too', async () => {
+test('truncated data never reappears and its replacement survives, even in the same file range', async () => {
   const world = new World(5)
   const store = await world.open()
   const log = create(store)
@@ -98,7 +98,7 @@ test('what was truncated never comes back, what replaced it stays, in the same f
   )
 })
 
-test('epoch starts at one offset are kept apart by truncation and recovery (law R1)', async () => {
+test('epoch starts at the same offset stay distinct through truncation and recovery (law R1)', async () => {
   const world = new World()
   const store = await world.open()
   const log = create(store)
@@ -128,7 +128,7 @@ test('term and vote are durable once reported, also while appends wait', async (
   assert.deepEqual((await world.open()).get(asLogId('a'))?.hardState, vote)
 })
 
-test('durable is reported in order, and stays below a truncation until that is durable', async () => {
+test('the durable position is reported in order, and stays below a truncation until that is durable', async () => {
   const world = new World()
   const store = await world.open()
   const log = create(store)
@@ -145,7 +145,7 @@ test('durable is reported in order, and stays below a truncation until that is d
   assert.deepEqual(seen, ['1:4', '1:2', '2:3'])
 })
 
-test('a dropped log stays away, and its id starts anew', async () => {
+test('a dropped log does not reappear, and its id can be reused for an empty log', async () => {
   const world = new World()
   const store = await world.open()
   const log = create(store)
@@ -164,7 +164,7 @@ test('a dropped log stays away, and its id starts anew', async () => {
   assert.deepEqual(await world.read(again, asOffset(0)), Buffer.from(bytes))
 })
 
-test('creating what is there fails with exists', async () => {
+test('creating an existing log fails with the error code exists', async () => {
   const world = new World()
   const store = await world.open()
   create(store)
@@ -186,7 +186,7 @@ test('reads below the log start and above the end are out of range', async () =>
   assert.deepEqual(answer, { chunks: [], bytes: 0, next: 5 })
 })
 
-test('a read gives at least one batch, whole ones, and stops at its bound', async () => {
+test('a read returns whole batches, at least one, and stops at its limit', async () => {
   const world = new World()
   const store = await world.open()
   const log = create(store)
@@ -221,7 +221,7 @@ test('timestamps are found in memory and in files, also after a restart', async 
   for (const ms of times) assert.equal(await seek(again, ms), expected(ms), `${ms}`)
 })
 
-test('segments roll by size and go below the log start', async () => {
+test('segments roll by size, and are deleted below the log start offset', async () => {
   const world = new World()
   const store = await world.open()
   const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: 4000 })
@@ -314,7 +314,7 @@ test('a frame whose sync failed is written again by recovery, before anything is
   assert.equal((await world.open()).get(asLogId('a'))?.end.offset, held + 1)
 })
 
-test('a second process on the directory is refused, and told why', async () => {
+test('a second process on the directory is rejected with a clear error', async () => {
   const world = new World()
   await world.open()
   await assert.rejects(
@@ -323,7 +323,7 @@ test('a second process on the directory is refused, and told why', async () => {
   )
 })
 
-test('snapshots are given back only while the log holds their position', async () => {
+test('a snapshot is returned only while the log contains its position', async () => {
   const world = new World()
   const store = await world.open()
   const log = create(store)
@@ -352,13 +352,13 @@ test('the journal stays within its bound however much goes through it', async ()
     await world.do(store.flush())
     assert.ok(store.stats().journalBytes <= SMALL_STORE.journalBytesMax)
   }
-  // Files in use at the moment come on top.
+  // Let in-flight work finish, because files in use don't count against the limit.
   await world.simulation.run({ untilMs: world.simulation.nowMs + 1_000 })
   assert.ok(store.stats().openFiles <= SMALL_STORE.maxOpenFiles)
   for (const log of logs) assert.equal((await world.read(log, asOffset(0))).length, log.bytes)
 })
 
-test('a full disk refuses appends, loses nothing that was accepted, and recovers by itself', async () => {
+test('a full disk rejects appends, loses nothing that was accepted, and recovers automatically', async () => {
   const world = new World()
   const { files } = world.host
   const store = await world.open()
@@ -391,7 +391,7 @@ test('a full disk refuses appends, loses nothing that was accepted, and recovers
   assert.equal(again?.end.offset, sent.length + 2)
 })
 
-test('a store that was opened on a full disk admits bytes once there is room, though nothing is ever committed', async () => {
+test('a store opened on a full disk admits bytes once space is free, even without any commit', async () => {
   const world = new World()
   create(await world.open())
   const { files } = world.host
@@ -401,7 +401,7 @@ test('a store that was opened on a full disk admits bytes once there is room, th
   const bytes = 1 << 20
   assert.ok(!store.admits(bytes, 'records'))
   files.capacityBytes = Number.MAX_SAFE_INTEGER
-  // The leader asks again and again.
+  // The leader keeps retrying.
   for (let i = 0; i < 3 && !store.admits(bytes, 'records'); i++) {
     await world.simulation.run({ untilMs: world.simulation.nowMs + STORE_DEFAULTS.probeMs })
   }

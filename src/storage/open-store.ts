@@ -1,4 +1,4 @@
-// Opens a data directory: takes its lock, finds or makes its identity, recovers, and starts the store.
+// Opens a data directory: takes its lock, reads or creates its identity, runs recovery, and starts the store.
 
 import { isDiskError } from './files.ts'
 import { openDirectory } from './directory/format.ts'
@@ -16,15 +16,17 @@ import { DiskError } from '../env/disk.ts'
 export type OpenStoreOptions = Pick<StoreOptions, 'directory'> & Partial<StoreOptions>
 
 /**
- * Everything that was durable before is there again when it resolves. Fails with StoreError `corrupt` when the journal,
- * the checkpoint or the identity can't be used (and `onJournalDamage` does not have it begin anew) or is of a newer version,
- * with `storage-full` when not even a checkpoint can be written, and with DiskError `LOCKED` when another process has the
- * directory. Damaged segments keep nothing from opening: see `StoredLog.damage`.
+ * Resolves once everything that was durable has been recovered. Damaged segments don't prevent opening (see `StoredLog.damage`).
+ * Throws:
+ * - StoreError `corrupt` if the journal, checkpoint or identity is unusable (unless `onJournalDamage` allows a reset) or of a newer
+ *   version.
+ * - StoreError `storage-full` if not even a checkpoint can be written.
+ * - DiskError `LOCKED` if another process has the directory.
  */
 export async function openStore(env: StoreEnv, given: OpenStoreOptions): Promise<Store> {
   const options: StoreOptions = { ...STORE_DEFAULTS, ...given }
   const { directory } = options
-  // It holds what clients wrote, and what users log in by.
+  // The directory is private because it holds client data and user credentials.
   await env.disk.makeDirectory(directory, { isPrivate: true })
   const lock = await takeLock(env, directory)
   try {
@@ -53,7 +55,7 @@ export async function openStore(env: StoreEnv, given: OpenStoreOptions): Promise
   }
 }
 
-/** Law R5. */
+/** Runs recovery. If the journal is damaged and `onJournalDamage` allows it, restarts with an empty, suspect directory (law R5). */
 async function recoverOrBeginAnew(env: StoreEnv, options: StoreOptions, level: number): Promise<Recovered> {
   const { directory, onJournalDamage } = options
   await isSuspect(env, directory)

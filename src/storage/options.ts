@@ -1,11 +1,11 @@
-// The knobs of a store and their defaults. All sizes in bytes, all times in milliseconds.
+// A store's options and their defaults. Sizes are in bytes, and times in milliseconds.
 
 import { KNOWN_LEVELS, type LevelRange } from '../base/format-level.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Env } from '../env/env.ts'
 import type { JournalDamage, LogPriority } from './store.ts'
 
-/** What of the world a store uses. */
+/** The parts of the environment that a store uses. */
 export type StoreEnv = Pick<Env, 'clock' | 'timers' | 'random' | 'disk' | 'log' | 'host'>
 
 export interface StoreOptions {
@@ -13,13 +13,13 @@ export interface StoreOptions {
   readonly directory: string
   /** Size of one journal file. Files are zero-filled once and recycled. */
   readonly journalFileBytes: number
-  /** Size of the two files that a first start makes while somebody waits for it. */
+  /** The size of the first two journal files, which are small because the first startup waits for them. */
   readonly journalFirstFileBytes: number
-  /** The journal's files together never take more. */
+  /** The size limit of all journal files together. It is exceeded temporarily if the journal could not make progress otherwise. */
   readonly journalBytesMax: number
   /**
-   * A log with at least this many new bytes in one commit cycle writes its segment directly: that takes a sync more, and one
-   * of a file that grows, in the time of which a disk writes about so much.
+   * A log with at least this many new bytes in one commit cycle writes them directly to its segment. That costs an extra fsync, of a
+   * growing file, which takes about as long as writing this many bytes.
    */
   readonly directBytesMin: number
   /** A commit group takes no further appends once it holds this many bytes. */
@@ -28,37 +28,37 @@ export interface StoreOptions {
   readonly copyForwardBytesMax: number
   /** A tail is written back to its segment at this size, or up to a quarter below it. */
   readonly writebackBytes: number
-  /** The memory of all tails. Writeback starts at three quarters of it; see `Space.backpressureBytes` for when appends wait. */
+  /** The memory limit for all tails. Writeback starts at three quarters of it. See `Space.backpressureBytes` for when appends wait. */
   readonly dirtyBytesMax: number
-  /** Appends are refused once this many accepted bytes wait for a place in the journal or a segment. */
+  /** Appends are rejected once this many accepted bytes are waiting to be written to the journal or a segment. */
   readonly queuedBytesMax: number
-  /** The memory for recent batches. Tails count towards it, with up to three quarters of it. */
+  /** The size of the cache of recent batches. Dirty tails count against up to three quarters of it. */
   readonly tailCacheBytes: number
-  /** A reader that goes through a segment in steps of this size or more finds its next step read already. */
+  /** The minimum read size for which a sequential reader gets read-ahead. */
   readonly readAheadBytesMin: number
   readonly maxOpenFiles: number
-  /** Of all segment indexes that serve reads. An entry takes about 32 bytes. */
+  /** The limit on entries in all segment indexes that serve reads. An entry takes about 32 bytes. */
   readonly indexEntriesMax: number
-  /** An active segment's index is saved after so many bytes at the latest. The first read after a crash scans those bytes. */
+  /** An active segment's index is saved at least once per this many bytes. The first read after a crash scans the unsaved part. */
   readonly indexSaveBytes: number
   /** The reserve that producers must leave free, at most a quarter of the file system (see `space.ts`). */
   readonly freeBytesMin: number
-  /** By the name of the log's folder, `<directory>.<incarnation>`. */
+  /** Returns a log's priority for disk space, given its folder name `<directory>.<incarnation>`. */
   readonly priorityOf: (folder: string) => LogPriority
-  /** How often a full disk is tried again, and free space is measured. */
+  /** The interval for measuring free space and for retrying a full disk. */
   readonly probeMs: number
   /**
-   * Asked when the journal is damaged: why it must be refused, or undefined where all replicas may begin anew, as suspects.
-   * Absent: it is refused.
+   * Called when the journal is damaged. Returns the reason for refusing to start, or undefined if all replicas may restart empty, as
+   * suspects. Without this option, the store refuses to start.
    */
   readonly onJournalDamage?: ((damage: JournalDamage) => string | undefined) | undefined
-  /** Absent: nothing is counted. */
+  /** If absent, no metrics are recorded. */
   readonly metrics?: Metrics | undefined
-  /** The levels of formats that can be read; others than this build's in tests. */
+  /** The supported range of feature levels. Only tests override it. */
   readonly levels: LevelRange
-  /** A tail that got nothing for this long is written back to its segment. */
+  /** A tail that gets no appends for this long is written back to its segment. */
   readonly idleWritebackMs: number
-  /** No segment is closed by the clock sooner, however small `segment.ms` is: a roll costs a file and a sync. */
+  /** The minimum delay of a time-based roll, however small `segment.ms` is, because a roll costs a file and an fsync. */
   readonly rollDelayMsMin: number
 }
 

@@ -1,4 +1,4 @@
-// What the store counts of its journal, and tells of itself.
+// The metrics of the store and its journal.
 
 import { BYTES, SECONDS } from '../base/metrics/buckets.ts'
 import type { Histogram } from '../base/metrics/histogram.ts'
@@ -7,7 +7,7 @@ import type { Clock } from '../env/env.ts'
 import type { StoreOptions } from './options.ts'
 import type { Store } from './store.ts'
 
-/** Of the groups that the journal makes durable, one after the other. */
+/** Metrics of the journal's group commits, which run one at a time. */
 export class JournalMetrics {
   readonly #clock: Clock
   readonly #syncs: Histogram
@@ -52,12 +52,12 @@ export class JournalMetrics {
   }
 }
 
-/** Undefined where nothing is counted. */
+/** Returns undefined if metrics are disabled. */
 export function journalMetrics({ metrics }: Pick<StoreOptions, 'metrics'>, clock: Clock): JournalMetrics | undefined {
   return metrics === undefined ? undefined : new JournalMetrics(metrics, clock)
 }
 
-/** `recoveryMs`: how long it took to find out what the data directory holds. */
+/** `recoveryMs` is the duration of recovery at startup. */
 export function declareStoreMetrics(metrics: Metrics, store: Store, recoveryMs: number): void {
   const read = (name: string, help: string, value: () => number): void => metrics.read('gauge', { name, help }, value)
   read(
@@ -89,5 +89,5 @@ export function declareStoreMetrics(metrics: Metrics, store: Store, recoveryMs: 
   )
 }
 
-/** That are looked at before others have their turn. */
+/** The number of logs to scan before yielding to the event loop. */
 const LOGS_PER_TURN = 1_000

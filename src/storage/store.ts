@@ -1,6 +1,6 @@
-// What storage offers to the replication layer: many logs on one node, one journal, one fsync for all of them. The
-// interface; `open-store.ts` implements it. Calls that change a log are accepted in order and synchronously (the log's
-// accepted state moves at once) and become durable together with the next commit group.
+// The storage interface for the replication layer: many logs on one node, with one journal and one fsync for all of them.
+// `open-store.ts` implements it. Calls that change a log are accepted synchronously and in order, so its accepted state changes
+// immediately. They become durable with the next group commit.
 
 import type { LeaderEpoch, LocalStart, LogId, NodeId, Offset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
@@ -11,79 +11,79 @@ import type { LevelAge } from './directory/level-age.ts'
 import type { ReplacedDirectories } from './directory/replaced-directories.ts'
 
 export interface Store {
-  /** Random, durable before `openStore` returned, and never changed: what groups know this data directory by (law R6). */
+  /** The id by which Raft groups know this data directory (law R6). It is random, durable before `openStore` returns, and never changes. */
   readonly directoryId: string
-  /** What other nodes are told. Another than `directoryId` where this one took the place of a lost one (`base/directory-id.ts`). */
+  /** The id announced to other nodes. It differs from `directoryId` if this directory replaced a lost one (`base/directory-id.ts`). */
   readonly presentId: string
-  /** Directories of this node and others that took the place of lost ones. */
+  /** The directories, on this node and others, that replaced lost ones. */
   readonly replacedDirectories: Pick<ReplacedDirectories, 'all' | 'current' | 'accept'>
   /**
-   * This directory, which is empty, takes the place of a lost one, as a suspect (law R5). `known`: other replacements that it must
-   * know of. Durable when it resolves, and in force from the next start on.
+   * Makes this empty directory the suspect replacement of a lost one (law R5). `known` lists other replacements that it must record.
+   * Durable when it resolves, and effective from the next startup.
    */
   takePlace(presentId: string, known: readonly string[]): Promise<void>
-  /** Nothing of a later level of formats is written to the directory. */
+  /** The directory's feature level. No format of a higher level is written to it. */
   readonly level: number
-  /** Durable when it resolves: builds that do not know the level then refuse the directory. A lower or equal level changes nothing. */
+  /** Durable when it resolves, after which builds without this level reject the directory. A lower or equal level changes nothing. */
   raiseLevel(level: number): Promise<void>
   readonly levelAge: Pick<LevelAge, 'ms' | 'keep'>
-  /** This start's journal generation; grows with every start. */
+  /** This run's journal generation, which increases with every startup. */
   readonly generation: number
   /**
-   * The journal was damaged, and the store began anew: a replica that is created here may be one that was here before, which
-   * has forgotten its promises (law R5). Stays so over restarts, until `trust`.
+   * True if the store was reset after journal damage. A replica created here may then have existed before, and have lost its votes
+   * and acknowledged writes (law R5). Persists across restarts until `trust` is called.
    */
   readonly suspect: boolean
-  /** Every group that had a replica here is here again, durably: from now on what is created is new. */
+  /** Clears `suspect`. Call it once every Raft group that had a replica here durably has one again. */
   trust(): Promise<void>
   logs(): Iterable<StoredLog>
   get(id: LogId): StoredLog | undefined
   /**
-   * Starts an empty log. `directory` is the folder's readable part (`<topic>-<partition>`); the incarnation is added to it.
-   * If the id has a tombstone, the log's hard state starts from it, atomically with the creation, and the tombstone goes.
-   * Fails (throws StoreError) with `exists` or `storage-full`.
+   * Creates an empty log. Its folder is named `directory` (`<topic>-<partition>`) plus the incarnation. If the id has a tombstone, it
+   * becomes the log's hard state atomically with the creation, and is removed. Throws StoreError `exists` or `storage-full`.
    */
   create(id: LogId, options: CreateOptions): StoredLog
   /**
-   * Journals the end of this incarnation; its files go after that record is durable. The handle is dead at once, but for `settled`.
-   * `tombstone`: the hard state that a removed replica leaves behind, atomically with the drop (law R7). It needs `Level.MEMBERSHIP`.
+   * Drops the log. Its files are deleted once the drop is durable. The handle is invalid immediately, except for `settled`.
+   * `tombstone` is the hard state that a removed replica leaves behind, atomically with the drop (law R7). It requires
+   * `Level.MEMBERSHIP`.
    */
   drop(id: LogId, tombstone?: StoredHardState): void
   /** The tombstones of removed replicas. No id has both a tombstone and a log. */
   readonly tombstones: ReadonlyMap<LogId, StoredHardState>
-  /** For a group that is gone for good. Durable with the next checkpoint, so a crash may bring the tombstone back. */
+  /** Removes the tombstone of a permanently deleted group. Durable only with the next checkpoint, so a crash may bring it back. */
   removeTombstone(id: LogId): void
-  /** Resolves when everything accepted before the call, on every log, is durable. All calls of one turn share one round. */
+  /** Resolves when everything accepted before the call, on every log, is durable. Calls in one event loop turn share the work. */
   flush(): Promise<void>
-  /** True while producers are refused because the disk is full; it recovers by itself. */
+  /** True while produce requests are rejected because the disk is full. Clears automatically when space is freed. */
   readonly full: boolean
-  /** Whether so many bytes from a leader would be accepted now. */
+  /** Whether this many replicated bytes would be accepted now. */
   admits(bytes: number, priority: LogPriority): boolean
   stats(): StoreStats
   /** Flushes, writes a checkpoint, closes the files. */
   close(): Promise<void>
 }
 
-/** How far a log may use the disk's reserve: user topics not at all, coordinators and markers in part, metadata to the last byte. */
+/** How much of the disk's reserve a log may use: user topics none, coordinators and markers a part, metadata all of it. */
 export type LogPriority = 'records' | 'offsets' | 'metadata'
 
 export interface AppendOptions {
   /** The CRCs in the batches have just been verified, so the store need not read the bytes again for its own checksum. */
   readonly checked?: boolean
-  /** The batches come from the leader. They are accepted for longer than new ones when the disk fills. */
+  /** True if the batches come from the leader. As the disk fills, they are accepted for longer than new ones. */
   readonly replicated?: boolean
 }
 
-/** The most that a log's descriptor may have. */
+/** The maximum size of a log's descriptor. */
 export const DESCRIPTOR_BYTES_MAX = 64 * 1024
 
 export interface CreateOptions {
-  /** The folder's readable part, such as `<topic>-<partition>`. */
+  /** The human-readable part of the folder name, such as `<topic>-<partition>`. */
   readonly directory: string
   readonly config: LogConfig
   /**
-   * Whatever must be as durable as the log's existence, such as a group's initial voters (law R7). Opaque here, never
-   * changed, at most `DESCRIPTOR_BYTES_MAX` bytes; empty where it is left out.
+   * Data that must be as durable as the log's existence, such as a Raft group's initial voters (law R7). It is opaque to storage,
+   * immutable, and at most `DESCRIPTOR_BYTES_MAX` bytes. Defaults to empty.
    */
   readonly descriptor?: Uint8Array | undefined
   /** The controller's record of an earlier removal, in case the stored tombstone was lost. The stricter values of the two apply. */
@@ -98,132 +98,140 @@ export interface StoreStats {
   readonly freeBytes: number
 }
 
-/** Per-log settings; may be changed at any time. Names after Kafka's topic configs. */
+/** Per-log settings, named after Kafka's topic configs. They may be changed at any time. */
 export interface LogConfig {
-  /** segment.bytes */
+  /** Kafka's `segment.bytes`: the size at which the active segment rolls. */
   readonly segmentBytes: number
   /** segment.ms: the active segment is closed this long after it got its first record, even if no other follows. */
   readonly segmentMs: number
-  /** index.interval.bytes */
+  /** Kafka's `index.interval.bytes`: the bytes between two entries of the offset index. */
   readonly indexIntervalBytes: number
 }
 
 export interface StoredHardState {
   readonly term: number
   readonly votedFor: NodeId | undefined
-  /** The replica may have lost position, term or vote: it takes no part in majorities until it is sure again (law R5). */
+  /** True if the replica may have lost log entries, its term or its vote. It counts towards no quorum until it has recovered (law R5). */
   readonly suspect: boolean
-  /** Law R7: it neither votes for a log that ends below the floor, nor campaigns with one. Not stored below `Level.MEMBERSHIP`. */
+  /** The replica neither votes for nor campaigns with a log that ends below this position (law R7). Not stored below `Level.MEMBERSHIP`. */
   readonly floor?: Position
 }
 
-/** What an installed log starts from: everything below `begin` is known by the epochs only. */
+/** The initial state of an installed log. It has no data below `begin`, only the epochs. */
 export interface StoredInstall {
   readonly logStart: Offset
-  /** Local start and log end at once. The log start, where it is left out; above it only where formats of `Level.TIERS` may be. */
+  /** The new local start offset and log end offset. Defaults to `logStart`; a higher value requires `Level.TIERS`. */
   readonly begin?: Offset
-  /** The whole table from the log start on: ascending, none starts above `begin`. The last one is the end's epoch. */
+  /** The whole epoch table from the log start on, ascending. No epoch starts above `begin`, and the last is the log end's epoch. */
   readonly epochs: readonly EpochStart[]
-  /** The leader's (law R10): what it has no tombstones of, this replica will not get. */
+  /** The leader's value (law R10), because this replica will never receive the tombstones that the leader has removed. */
   readonly tombstonesRemovedBelow?: Offset
 }
 
 export interface StoredLog {
   readonly id: LogId
-  /** Local replica incarnation: create and drop are journal records, replay skips the dead (law R10). */
+  /** Distinguishes successive local replicas with this id, so that journal replay can skip the records of dropped ones (law R10). */
   readonly incarnation: number
   /** As given to `create`; durable when the creation is. */
   readonly descriptor: Uint8Array
   readonly priority: LogPriority
-  /** Where readers may begin: the same on every replica, once it has heard of it. */
+  /** The log start offset, below which nothing can be read. It is eventually the same on every replica. */
   readonly logStart: Offset
-  /** Where the log begins on this disk. At or above the log start, and what lies below is committed. */
+  /** The first offset stored on this disk. It is at or above the log start offset, and everything below it is committed. */
   readonly localStart: LocalStart
-  /** The accepted end, synced or not: the last epoch and the next offset. */
+  /** The accepted log end, whether durable or not: the last epoch and the next offset. */
   readonly end: Position
   /** Everything at or below it is durable: bytes, epoch starts and truncations. */
   readonly durable: Position
   readonly epochs: EpochTable
   readonly hardState: StoredHardState
-  /** Bytes of the segments from the local start. */
+  /** The size of the segments from the local start offset on. */
   readonly bytes: number
   configure(config: LogConfig): void
 
-  /** Journals term and vote. `durableHardState` moves when it is durable (law R2). A floor is durable no later than a following install. */
+  /**
+   * Journals the term and vote, and updates `durableHardState` once durable (law R2). A floor is durable no later than a following
+   * install.
+   */
   saveHardState(state: StoredHardState): void
   readonly durableHardState: StoredHardState
 
-  /** `durableHardState` moves when it is durable (law R2). A floor is durable no later than an install that follows it. */
+  /** Starts a leader epoch at the log end, optionally with new voters, which require `Level.MEMBERSHIP`. */
   startEpoch(epoch: LeaderEpoch, voters?: VoterSet): void
   /**
-   * Appends whole record batches, base offset and leader epoch already stamped, contiguous from `end.offset`, all of the
-   * epoch `end.epoch`. The bytes must not change afterwards, since the store keeps very large ones where they are.
-   * Throws StoreError `storage-full` while the disk is full; nothing is accepted then.
+   * Appends whole record batches, which must already have their base offset and leader epoch, be contiguous from `end.offset`, and
+   * belong to `end.epoch`. The bytes must not change afterwards, because the store does not copy very large appends. Throws
+   * StoreError `storage-full`, and accepts nothing, while the disk is full.
    */
   append(batches: Uint8Array, summary: readonly BatchSummary[], options?: AppendOptions): void
-  /** Resolves when everything accepted before the call, on this log, is durable: its creation or its drop, too. */
+  /** Resolves when everything that this log accepted before the call is durable, including its creation or drop. */
   settled(): Promise<void>
   /** Removes bytes above the position's offset and the starts of epochs above its epoch, nothing else (law R1). */
   truncate(to: Position): void
   /**
-   * Replaces the whole log, as one change: afterwards it is empty, with the log start, the end and the epochs of `to`; what it held is
-   * gone, snapshots of positions it no longer holds too. The hard state stays. Until the change is durable, `durable` is below every
-   * position; then it is the new end. Appends may follow at once.
+   * Atomically replaces the whole log with an empty one that has the log start, end and epochs of `to`. Snapshots of positions that
+   * it no longer contains become invalid. The hard state is kept. Until the install is durable, `durable` is below every position;
+   * then it is the new end. Appends may follow immediately.
    */
   install(to: StoredInstall): void
-  /** Law R10: journaled before a segment goes. Never above `end`, but may be that. Offsets below it are no longer served. */
+  /** Stops serving offsets below `offset`, which must not exceed `end`. Journaled before any segment is deleted (law R10). */
   advanceLogStart(offset: Offset): void
 
   /**
-   * The bytes below the offset, a batch's border, go from this disk: another place has them for readers. Journaled before a segment
-   * goes; log start and epochs stay. What lies there must be committed, and `Level.TIERS` in force for the store.
+   * Deletes the local data below `to`, a batch boundary, once tiered storage has it. Journaled before any segment is deleted. The log
+   * start offset and the epochs are unchanged. The data must be committed, and the store must be at `Level.TIERS` or above.
    */
   release(to: Offset): void
 
   /**
-   * Called in order: after each accepted append or truncation became durable, with the new durable position. The callback
-   * must not throw.
+   * Calls the listener, in order, with the new durable position after accepted appends or truncations become durable. It must not
+   * throw.
    */
   onDurable(listener: (durable: Position) => void): void
 
   /**
-   * Whole batches from the one that contains `from` up to (not including) `below`, which must be a batch border, at most
-   * `maxBytes` but at least one batch when there is one. A batch that only stands for offsets without records begins at
-   * `from`. Answers without waiting (synchronously) when the tail cache holds them.
-   * Fails with StoreError `offset-out-of-range` below the log start or above the end; `not-local` between the log start and the local
-   * start; `corrupt` on bytes that fail their check.
+   * Reads whole batches, from the one that contains `from` up to `below` (exclusive, a batch boundary). Returns at most `maxBytes`,
+   * but at least one batch if there is any. A leading filler batch is trimmed to start at `from`. The result is synchronous if the
+   * tail cache has the data.
+   *
+   * Fails with StoreError `offset-out-of-range` below the log start or above the end, `not-local` between the log start and the local
+   * start, and `corrupt` if the data fails verification.
    */
   read(request: ReadRequest): StoredBytes | Promise<StoredBytes>
-  /** From here on `read` answers without waiting. */
+  /** The offset from which `read` is served synchronously from memory. */
   readonly memoryStart: Offset
-  /** On this disk the first batch whose max timestamp is ≥ `timestampMs`, the place to scan from; undefined: none below `below`. */
+  /** The offset of the first local batch whose max timestamp is ≥ `timestampMs`, to scan from. Undefined if there is none below `below`. */
   seekTimestamp(timestampMs: number, below: Offset): Promise<Offset | undefined>
   /**
-   * The lowest range known to be bad, at batch borders (law R5): a missing or shortened segment is found at the start, bytes
-   * that fail their check when they are read. Reads in it fail with `corrupt`; the end never moves for it, and everything
-   * else goes on. Changes of the log take from it what they take from the log; `repair` takes the rest.
+   * The lowest offset range known to be corrupt, aligned to batches (law R5). Missing or short segments are detected at startup, and
+   * corrupt bytes when they are read. Reads in the range fail with `corrupt`, but the log end never moves and everything else keeps
+   * working. The range shrinks when its offsets are removed from the log, and `repair` fixes the rest.
    */
   readonly damage: Damage | undefined
-  /** Called for each range that is found after the call, and once more when it turns out larger. Must not throw. */
+  /** Calls the listener for each damaged range found from now on, and again if a range turns out larger. It must not throw. */
   onDamage(listener: (damage: Damage) => void): void
   /**
-   * Puts whole batches, as the leader has them, in the place of the damage: the first call from `damage.from` on (or from
-   * where the leader's batches begin, if that is not above the local start), each further one from the offset that the last one
-   * resolved with, up to `damage.to`, which must be reached exactly. What comes resolved is where to go on: at `damage.to`
-   * it is durable and `damage` is the next range or undefined; `damage.from` again when the log was changed meanwhile. One
-   * call at a time. The bytes must not change until then. Fails with StoreError `corrupt` for batches of another epoch or
-   * with a wrong CRC, and where more of the segment is gone, `storage-full`, `closed`; then it begins anew.
+   * Replaces the damaged range with whole batches from the leader, over one or more sequential calls. The first call starts at
+   * `damage.from`, or where the leader's batches begin if that is not above the local start. Each further call starts at the offset
+   * that the previous one resolved with, and the last must end exactly at `damage.to`. The bytes must not change until the call
+   * resolves.
+   *
+   * A result of `damage.to` means that the repair is durable, and `damage` is the next range or undefined. A result of `damage.from`
+   * means that the log changed, and the repair must restart.
+   *
+   * It must also restart after a StoreError: `corrupt` (wrong epoch or CRC, or more of the segment is lost), `storage-full` or
+   * `closed`.
    */
   repair(batches: Uint8Array, summary: readonly BatchSummary[]): Promise<Offset>
   /**
-   * Law R10: begins to write whole sealed segments anew, as one, for compaction. `range` goes from one's base offset to one's
-   * end; what it holds must be committed. Undefined when that can't be now: not durable yet, damaged, the active segment
-   * among them, or no segment borders at all. Nothing changes before `commit`.
+   * Starts rewriting sealed segments into a single one, for compaction (law R10). `range` must be aligned to segments and committed.
+   * Returns undefined if the range is unaligned, not durable yet or damaged, or includes the active segment. Nothing changes before
+   * `commit`.
    */
   rewriteSegments(range: SegmentRange): Promise<SegmentRewriter | undefined>
   /**
-   * Every tombstone and transaction marker below it may be gone from this replica: a follower whose log ends below its
-   * leader's must be installed anew (law R10). 0 where none was removed.
+   * Tombstones and transaction markers below this offset may have been removed from this replica; 0 if none were. A follower whose
+   * log ends below its leader's value must be reinstalled (law R10).
    */
   readonly tombstonesRemovedBelow: Offset
   /** The segment list, oldest first, for retention, DescribeLogDirs and dumps. The last one is active, and may be empty. */
@@ -231,19 +239,19 @@ export interface StoredLog {
   /** Closes the active segment soon, if it holds records. After a restart it may be open again. */
   roll(): void
 
-  /** State as of a position, opaque here, kept beside the log: see `Snapshots`. */
+  /** Snapshots of state derived from the log, opaque to storage. See `Snapshots`. */
   readonly snapshots: Snapshots
   readonly txnIndex: TxnIndexStore
 }
 
-/** The files of a log's aborted index, which can be rebuilt from the log. No call rejects for want of space or a failing disk. */
+/** The files of a log's aborted-transaction index, which can be rebuilt from the log. No call rejects because of a full or failing disk. */
 export interface TxnIndexStore {
-  /** Grows with every `discard`. An install and a repair discard, since they may bring back records that compaction had removed here. */
+  /** Increases with every `discard`. Installs and repairs discard, because they may bring back records that compaction had removed here. */
   readonly generation: number
-  /** Undefined: there is none, or it can't be read. */
+  /** Resolves to undefined if the checkpoint is missing or unreadable. */
   readCheckpoint(): Promise<Uint8Array | undefined>
   readFile(base: Offset): Promise<Uint8Array | undefined>
-  /** Resolves to whether the update is durable. One of an earlier generation is not written. */
+  /** Resolves to whether the update is durable. An update from an earlier generation is not written. */
   save(update: TxnIndexUpdate): Promise<boolean>
   /** Resolves when the checkpoint is durably deleted. */
   discard(): Promise<void>
@@ -253,10 +261,10 @@ export interface TxnIndexStore {
 
 export interface TxnIndexUpdate {
   readonly generation: number
-  /** Written before the checkpoint. */
+  /** The index files to write before the checkpoint. */
   readonly changed: readonly { readonly base: Offset; readonly bytes: Uint8Array }[]
   readonly checkpoint: Uint8Array
-  /** All other files are deleted after it. */
+  /** The index files to keep. All others are deleted after the checkpoint is written. */
   readonly kept: readonly Offset[]
 }
 
@@ -266,19 +274,19 @@ export interface SegmentRange {
   readonly to: Offset
 }
 
-/** Calls are done one after the other. Fails with StoreError `storage-full`, `corrupt` (the disk failed), `closed`. */
+/** Calls run sequentially. They fail with StoreError `storage-full`, `corrupt` (disk failure) or `closed`. */
 export interface SegmentRewriter {
   /**
-   * Whole batches, the first at the range's start, each at the end of the last: no offset is left out (see `fillerBatch`).
-   * The bytes must not change until it resolves.
+   * Writes whole batches, which must cover the range from its start without gaps (see `fillerBatch`). The bytes must not change until
+   * it resolves.
    */
   write(batches: Uint8Array): Promise<void>
   /**
-   * Once the range is written up to its end: durable and in place when it resolves to true. False when the segments were
-   * changed meanwhile, by a truncation or a log start or somebody else who rewrote them; then nothing has changed.
+   * Call this once the whole range is written. Resolves to true when the new segment is durable and in place. Resolves to false,
+   * having changed nothing, if a truncation, a log start change or another rewrite has altered the segments meanwhile.
    */
   commit(options: { readonly tombstonesRemovedBelow: Offset }): Promise<boolean>
-  /** To be called unless `commit` was. */
+  /** Discards the rewrite. Must be called unless `commit` was. */
   abandon(): Promise<void>
 }
 
@@ -300,8 +308,8 @@ export interface StoredBytes {
   /** Offset after the last batch returned. */
   readonly next: Offset
   /**
-   * Gives the memory of the chunks back, to be used again: only for who knows that nobody reads them any more. Undefined where it
-   * is not lent; whoever does not call it leaves it to the garbage collector. Other readers may have the same memory.
+   * Allows the chunks' memory to be reused. Call it only once you no longer read them; other readers may share the same memory. If it
+   * is never called, the memory is garbage collected. Undefined if the memory is not pooled.
    */
   readonly release?: () => void
 }
@@ -311,33 +319,33 @@ export interface SegmentInfo {
   /** Exclusive. */
   readonly endOffset: Offset
   readonly bytes: number
-  /** -1 where it holds no timestamp. */
+  /** -1 if the segment has no timestamps. */
   readonly maxTimestampMs: number
-  /** Of its first batch; -1 where it has none. Undefined for the active segment of what is in the journal only. */
+  /** The timestamp of the first batch, or -1 if it has none. Undefined for an active segment that is only in the journal. */
   readonly firstTimestampMs?: number
-  /** By the wall clock, when its file was last written: of what a start found, where it holds no timestamp or a later one. */
+  /** The file's modification time at startup. Set only if the segment's timestamps are missing or in the future. */
   readonly writtenMs?: number
 }
 
 /**
- * State that was derived from the log, as of a position, so that it need not be derived again; and once the local start has
- * moved, all that is left of what lay below. A snapshot counts only while the log holds its position: by log matching the
- * position names the whole prefix, so that truncation and power cuts need no care.
+ * Snapshots of state derived from the log, each as of a position, so that the state need not be rebuilt. Once the local start offset
+ * has moved, they are all that remains of the data below it. A snapshot is valid only while the log contains its position. By Raft's
+ * log matching property a position identifies the whole prefix, so truncations and power cuts need no special handling.
  */
 export interface Snapshots {
   /**
-   * Queues a write in the background; keeps the newest few, and of those that no truncation can take any more (`settled`)
-   * always one. Resolves to whether this one, or a later one in its place, is durable. Never rejects for want of space or a
-   * failing disk.
+   * Queues a background write. Keeps the newest few snapshots, and always one that no truncation can invalidate (see `settled`).
+   * Resolves to whether this snapshot, or a later one that superseded it, is durable. Never rejects because of a full or failing
+   * disk.
    */
   save(at: Position, bytes: Uint8Array): Promise<boolean>
-  /** As `save`, of another replica's, for a position that this log does not hold yet: before an install (law R10). */
+  /** Like `save`, for another replica's snapshot at a position that this log does not contain yet. Precedes an install (law R10). */
   adopt(at: Position, bytes: Uint8Array): Promise<boolean>
-  /** Nothing up to there is ever truncated: it is committed. */
+  /** Declares that the log is committed up to this position, and will never be truncated below it. */
   settled(upTo: Position): void
-  /** The newest whose position the log holds, from the local start on, and whose offset is ≤ `upTo`. */
+  /** Returns the newest snapshot whose position is in the log, between the local start offset and `upTo` (inclusive). */
   latest(upTo: Offset): Promise<Snapshot | undefined>
-  /** What there is, and what there should be. */
+  /** Lists the snapshot files, including damaged ones. */
   survey(): Promise<SnapshotSurvey>
 }
 
@@ -347,11 +355,11 @@ export interface Snapshot {
 }
 
 export interface SnapshotSurvey {
-  /** Positions that the log holds, from the local start on, ascending, with those that are damaged. */
+  /** The positions of snapshots within the log, from the local start offset on, ascending. Includes damaged ones. */
   readonly held: readonly Position[]
-  /** Above the log end: of an install that brought more than the log has yet. */
+  /** The positions of snapshots above the log end, which an install brought before the log caught up. */
   readonly ahead: readonly Position[]
-  /** Undefined where it is damaged, or gone. */
+  /** Resolves to undefined if the snapshot is damaged or missing. */
   read(at: Position): Promise<Snapshot | undefined>
 }
 
@@ -359,12 +367,12 @@ export type StoreErrorCode =
   | 'exists'
   | 'storage-full'
   | 'offset-out-of-range'
-  /** Readers may ask for it, and another place has it. */
+  /** The offset is in the log, but only tiered storage has it. */
   | 'not-local'
   | 'corrupt'
   | 'closed'
 
-/** An operating error of the store; a failed fsync is none, it ends the process (law R4). */
+/** An operational error of the store. A failed fsync is not one of these; it ends the process (law R4). */
 export class StoreError extends Error {
   override readonly name = 'StoreError'
   readonly code: StoreErrorCode
@@ -376,16 +384,16 @@ export class StoreError extends Error {
 
 export interface DamagedLog {
   readonly id: LogId
-  /** Its folder. */
+  /** The name of the log's folder. */
   readonly directory: string
   readonly descriptor: Uint8Array
   /** The latest configuration that can still be read; absent if none replaces the descriptor's. */
   readonly voters?: VoterSet
 }
 
-/** The journal or the checkpoint is damaged: what the node has promised since is not known (law R5). */
+/** The journal or the checkpoint is damaged, so the node's later votes and acknowledgements are unknown (law R5). */
 export class JournalDamage extends StoreError {
-  /** Those that are still known. There may have been others. */
+  /** The logs that could still be identified. There may have been others. */
   readonly logs: readonly DamagedLog[]
   constructor(message: string, logs: JournalDamage['logs']) {
     super('corrupt', message)

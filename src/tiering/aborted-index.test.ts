@@ -1,4 +1,4 @@
-// Aborted transactions in tiered storage: what a read of a range is told, and what a replica needs before it deletes its own copy.
+// Aborted transactions in tiered storage: what a range read returns, and what a replica checks before it deletes its local copy.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -31,7 +31,7 @@ test('a search finds exactly the transactions that overlap a range', () => {
 })
 
 const SHORT = aborted(1, 12, 14)
-/** Its marker is not in the bucket. */
+/** A transaction whose marker is not in the bucket. */
 const LONG = aborted(2, 15, 35)
 
 /** Three segments of ten offsets; the first has no aborted transaction. */
@@ -46,7 +46,7 @@ function tiered() {
   return { world, abortedIn, verifiedUpTo }
 }
 
-test('a range is told of each overlapping transaction once, wherever its marker is', async () => {
+test('a range read returns each overlapping transaction once, wherever its marker is', async () => {
   const { world, abortedIn } = tiered()
   assert.deepEqual(await abortedIn(0, 10), [])
   assert.equal(world.requests, 1, 'the manifest says that there is none')
@@ -65,7 +65,7 @@ test('a range that the bucket does not have is an error, never an empty list', a
   })
 })
 
-test('a damaged list fails reads, and keeps the local segment', async () => {
+test('a damaged aborted-transaction index fails reads, and keeps the local segment', async () => {
   const damages: readonly ((bytes: Uint8Array) => Uint8Array)[] = [
     (bytes) => bytes.map((byte, i) => (i === bytes.length - 20 ? byte ^ 1 : byte)),
     (bytes) => bytes.subarray(0, -34),
@@ -81,7 +81,7 @@ test('a damaged list fails reads, and keeps the local segment', async () => {
   }
 })
 
-test('a check of the bucket names a list that was cut short', async () => {
+test('a check of the bucket reports a truncated aborted-transaction index', async () => {
   const { world } = tiered()
   const { extras, aborted: listed } = world.log.segments[1]!
   world.objects.objects.set(extras, world.objects.objects.get(extras)!.subarray(0, -1))

@@ -6,7 +6,7 @@ import { asOffset, type Offset } from '../base/brand.ts'
 import type { AbortedRange } from '../replicated-log/remote-log.ts'
 import { putTxnIndexEntry, searchTxnIndex, TXNINDEX_ENTRY_BYTES } from '../storage/indexes/txnindex-format.ts'
 
-/** An entry's stable offset is computed from this list alone: no later entry begins below it. */
+/** Each entry's last stable offset is computed from this list alone, so that no later entry starts below it. */
 export function encodeAbortedIndex(aborted: readonly AbortedRange[]): Uint8Array {
   const sorted = aborted.toSorted((a, b) => a.lastOffset - b.lastOffset)
   const bytes = new Uint8Array(sorted.length * TXNINDEX_ENTRY_BYTES)

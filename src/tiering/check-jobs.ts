@@ -5,9 +5,9 @@
 import type { Env } from '../env/env.ts'
 import { raceTimeout } from '../env/retry.ts'
 
-/** Steps whose caller may have gone. */
+/** Bounds the running steps that are remembered, since their callers may have gone away. */
 const JOBS_MAX = 16
-/** The mark sorts before every partition's id, so a node of an earlier version starts over and skips nothing. */
+/** The `!` sorts before every partition id, so a node of an earlier version starts over and skips nothing. */
 const CURSOR = /^!([0-9a-f]+):(.*)$/s
 
 export type JobOutcome<Page> = { readonly page: Page } | { readonly cursor: string }

@@ -9,23 +9,23 @@ import { objectsOfPartition } from './clean/orphans.ts'
 import { TierLists } from './tier-list.ts'
 import { type ExpectedObject, expectedObjects, objectProblem } from './verify-object.ts'
 
-/** Of one partition: each costs a request. */
+/** The most damaged objects reported for one partition, since confirming each costs a request. */
 const DAMAGED_MAX = 100
 const READS_AT_ONCE = 10
 
 export interface DamagedObject {
-  /** Below the cluster's folder. */
+  /** The object name, relative to the cluster's folder. */
   readonly name: string
-  /** As the end of a sentence about the object. */
+  /** Completes the sentence "the object …", for example with "is missing". */
   readonly problem: string
-  /** The offsets that depend on it; `to` is exclusive. */
+  /** The offsets that depend on the object. `to` is exclusive. */
   readonly from: number
   readonly to: number
 }
 
 interface Damage {
   readonly objects: readonly DamagedObject[]
-  /** False: the manifest or one of its pages is damaged, so the segments are unknown. */
+  /** False if the manifest or one of its pages is damaged, so the segments are unknown. */
   readonly isListed: boolean
 }
 
@@ -34,7 +34,7 @@ type Suspect = ExpectedObject & Pick<DamagedObject, 'from' | 'to'>
 
 const NO_DAMAGE: Damage = { objects: [], isListed: true }
 
-/** Fails with ObjectStoreError where the store or the metadata can't tell. */
+/** Returns the partition's damaged objects. Throws ObjectStoreError if the store or the metadata is unavailable. */
 export async function damageOf(
   store: Store,
   metadata: Pick<TierMetadata, 'catchUp' | 'tiers'>,
@@ -60,7 +60,7 @@ async function damageUnder(store: Store, log: LogId, state: TierState): Promise<
   const suspects: Suspect[] = []
   const listing = new SortedListing(store, log)
   try {
-    // Not the node's cache, which would hide a manifest that is gone.
+    // Bypass the node's cache, which would hide a missing manifest.
     const lists = new TierLists(store)
     const { manifest } = await lists.open(state.manifest)
     const parts = [...manifest.pages.map((page) => ({ page })), { page: undefined }]
@@ -68,7 +68,7 @@ async function damageUnder(store: Store, log: LogId, state: TierState): Promise<
       if (page !== undefined) reading = { name: page.name, from: page.from, to: page.to }
       const part = page === undefined ? { pages: [] } : { pages: [page], segments: [] }
       for await (const segment of lists.of({ ...manifest, ...part }).from(manifest.start)) {
-        // In the order of their names.
+        // Reversed, because the listing must be queried in name order.
         for (const object of expectedObjects(segment).toReversed()) {
           const bytes = await listing.bytesOf(object.name)
           const isRight = object.bytes === undefined ? (bytes ?? 0) > 0 : bytes === object.bytes
@@ -98,7 +98,7 @@ async function confirmed(store: Store, suspects: readonly Suspect[]): Promise<Da
   return damaged.slice(0, DAMAGED_MAX)
 }
 
-/** The partition's folder, one page in memory at a time. Names are to be asked for in ascending order. */
+/** A listing of the partition's folder, with one page in memory at a time. Names must be queried in ascending order. */
 class SortedListing {
   readonly #pages
   #sizes = new Map<string, number>()

@@ -1,4 +1,4 @@
-// What the guarded store does not take on trust: the response to an upload, and a caller's reason for a deletion.
+// The guarded store trusts neither the response to an upload nor a caller's reason for a deletion.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -55,7 +55,7 @@ test('an upload fails unless the store returns its last bytes at the right place
   await guarded().store.put(LISTED, objectBody(content))
 })
 
-test('nothing is deleted that the committed manifest lists, or that is no object of a partition', async () => {
+test('objects that the committed manifest lists, or that belong to no partition, are never deleted', async () => {
   const { memory, store } = guarded()
   for (const name of [MANIFEST, LISTED, EXPIRED, 'notes.txt']) memory.objects.set(name, Uint8Array.of(1))
   for (const name of [MANIFEST, LISTED, 'notes.txt']) {

@@ -1,5 +1,5 @@
-// The cluster's folder as everything in tiered storage uses it. Every write and every deletion passes the fence here, every upload is
-// verified by a read, and every deletion is checked against the metadata once more.
+// The object store as all of tiered storage uses it. Every write and deletion must pass the bucket fence, every upload is verified by
+// a read, and every deletion is checked against the metadata again.
 
 import {
   type ByteRange,
@@ -14,7 +14,7 @@ import type { BucketFence } from './fence/bucket-fence.ts'
 import { madeObject } from './clean/orphan-names.ts'
 import { objectProblem } from './verify-object.ts'
 
-/** Of an upload, compared with what the store returns. */
+/** How many bytes at the end of an upload are read back and compared. */
 const TAIL_BYTES = 256
 
 export interface GuardedStoreOptions {
@@ -30,7 +30,7 @@ export class GuardedStore implements ObjectStore {
     this.#options = options
   }
 
-  /** Also fails with `corrupt` where the store reported success and does not have the object. */
+  /** Also fails with `corrupt` if the store reported success but does not have the object. */
   async put(name: string, body: ObjectBody): Promise<void> {
     const { store, fence } = this.#options
     assert(madeObject(name) !== undefined, () => `${name} is no name of a partition's object`)
@@ -50,12 +50,12 @@ export class GuardedStore implements ObjectStore {
     throw new ObjectStoreError('corrupt', text)
   }
 
-  /** Leaves those that the deletion guard does not approve. */
+  /** Skips the objects that the deletion guard does not approve. */
   async delete(names: readonly string[]): Promise<void> {
     const { store, fence, deletions } = this.#options
     if (names.length === 0) return
     const approved = await deletions.approve(names)
-    // Last, so that no slow step lies between the look at the lease and the deletion.
+    // Check the fence last, so that no slow step lies between the lease check and the deletion.
     await fence.admit('delete')
     if (approved.length > 0) await store.delete(approved)
   }

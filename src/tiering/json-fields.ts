@@ -1,4 +1,4 @@
-// The fields of an object that was read as JSON: each is what the reader asks for, or the error names it.
+// Typed access to the fields of a parsed JSON object. A field of the wrong type throws an error that names it.
 
 export class FieldError extends Error {
   override readonly name = 'FieldError'
@@ -31,7 +31,7 @@ export class JsonFields {
     return this.#wrong(name, `a whole number from ${min} on`)
   }
 
-  /** Of any size, so perhaps rounded. */
+  /** Accepts an integer of any size, so the value may be rounded. */
   integer(name: string): number {
     const value = this.#fields.get(name)
     if (typeof value === 'number' && Number.isInteger(value)) return value

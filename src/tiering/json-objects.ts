@@ -1,4 +1,4 @@
-// What objects of JSON have in common, whatever they hold: a format with a version, checksums, and errors that name the object.
+// Shared helpers for the JSON objects in the bucket: format and version checks, checksums, and errors that name the object.
 
 import { crc32c } from '../base/crc32c.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
@@ -9,12 +9,12 @@ export interface ObjectFormat {
   readonly version: number
 }
 
-/** As eight hexadecimal digits. */
+/** Returns the CRC-32C as eight hexadecimal digits. */
 export const crc32cHex = (bytes: Uint8Array): string => crc32c(bytes).toString(16).padStart(8, '0')
 
 /**
- * Gives `read` the fields of the JSON in `text`. Fails with ObjectStoreError: `corrupt` where it is not what it should be (`read` throws
- * FieldError), `refused` where a later version wrote it. `name`: of the object, for people.
+ * Parses `text` and passes its fields to `read`. Throws ObjectStoreError: `corrupt` if it is invalid (`read` throws FieldError), or
+ * `refused` if a later version wrote it. `name` identifies the object in error messages.
  */
 export function readJsonObject<T>(
   text: string,

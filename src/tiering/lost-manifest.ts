@@ -1,7 +1,7 @@
-// Where the cluster lost its newest metadata, with somebody's consent, what is left may name a manifest that another one had replaced, and
-// that is deleted. Everything that it led to would be out of reach, though it is in the bucket, with the manifest that came last. So the
-// leader looks for that one. It decides nothing: the metadata takes it only in the place of the one that it names, and while the cluster
-// has its metadata that one is always there.
+// Recovers from a missing manifest. After an operator accepts the loss of the newest metadata, the remaining metadata may name a
+// manifest that was already replaced and deleted. Its segments would be unreachable although a newer manifest in the bucket lists
+// them, so the leader searches for that one. This is safe: the metadata accepts it only in place of the manifest that it names, and
+// without metadata loss that manifest always exists.
 
 import { asOffset, type LogId } from '../base/brand.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
@@ -12,7 +12,7 @@ import { type Bucket, objectsOfPartition } from './clean/orphans.ts'
 import { objectsOfSegment } from './tier-drafts.ts'
 import type { TierList } from './tier-list.ts'
 
-/** The newest one of which everything is there. Fails with ObjectStoreError. */
+/** Returns the newest manifest whose pages and segments all exist. Throws ObjectStoreError. */
 export async function newestWhole(
   { store, lists }: { readonly store: Pick<Bucket['store'], 'list'>; readonly lists: Bucket['lists'] },
   log: LogId,
@@ -27,7 +27,7 @@ export async function newestWhole(
     try {
       found.push({ epoch: madeObject(name)?.epoch ?? -1, list: await lists.open(name) })
     } catch (error) {
-      // One that is damaged, or deleted by now, is not the one.
+      // Skip a manifest that is damaged or was deleted since the listing.
       const code = error instanceof ObjectStoreError ? error.code : undefined
       if (code !== 'corrupt' && code !== 'not-found') throw error
     }

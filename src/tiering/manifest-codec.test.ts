@@ -1,4 +1,4 @@
-// Manifests come back as they were written, those of earlier versions are read for ever, and nothing else passes for one.
+// Manifests round-trip, those of earlier versions stay readable forever, and anything else is rejected.
 // `CHRONIK_WRITE_FIXTURE=1` writes the fixtures that are missing.
 
 import assert from 'node:assert/strict'
@@ -44,20 +44,20 @@ function fixture(file: string, write: () => Uint8Array): Uint8Array {
   return readFileSync(path)
 }
 
-test('a manifest comes back as it was written, from the first version on', () => {
+test('a manifest round-trips, and the fixture of the first version is readable', () => {
   assert.deepEqual(decodeManifest(encodeManifest(MANIFEST), NAME), MANIFEST)
   const first = fixture('manifest-v1.json', () => encodeManifest(MANIFEST))
   assert.deepEqual(decodeManifest(first, NAME), MANIFEST)
   assert.deepEqual(decodeManifest(encodeManifest(tieredManifest([])), NAME), tieredManifest([]))
 })
 
-test('so does a page', () => {
+test('a page round-trips', () => {
   assert.deepEqual(decodePage(encodePage(TIERED_FOLDER, PAGE), NAME), PAGE)
   const first = fixture('manifest-page-v1.json', () => encodePage(TIERED_FOLDER, PAGE))
   assert.deepEqual(decodePage(first, NAME), PAGE)
 })
 
-test('so does a segment with aborted transactions', () => {
+test('a segment with aborted transactions round-trips', () => {
   const aborted = { transactions: 2, extrasBytes: 345 }
   const manifest = tieredManifest([{ ...PAGE[0]!, aborted }, PAGE[1]!])
   assert.deepEqual(decodeManifest(encodeManifest(manifest), NAME), manifest)
@@ -65,7 +65,7 @@ test('so does a segment with aborted transactions', () => {
   assert.deepEqual(decodeManifest(first, NAME), manifest)
 })
 
-test('it is text with a line for each segment, which other programs can read', () => {
+test('a manifest is text with one line per segment, which other programs can read', () => {
   const text = new TextDecoder().decode(encodeManifest(MANIFEST))
   const { topic, segments } = JSON.parse(text) as { topic: string; segments: { records: string }[] }
   assert.equal(topic, 'payments')
@@ -77,12 +77,12 @@ test('it is text with a line for each segment, which other programs can read', (
 const refusal = (code: string, message: RegExp) => (error: unknown) =>
   error instanceof ObjectStoreError && error.code === code && message.test(error.message)
 
-test('one of a later version is refused with what to do', () => {
+test('a manifest of a later version is rejected with advice', () => {
   const later = new TextEncoder().encode('{"format":"chronik-manifest","version":2}')
   assert.throws(() => decodeManifest(later, NAME), refusal('refused', /start the version that/))
 })
 
-test('a single changed character is noticed', () => {
+test('a single changed character is detected', () => {
   const bytes = encodeManifest(MANIFEST)
   for (let at = 0; at < bytes.length; at += 7) {
     const changed = bytes.slice()
@@ -97,14 +97,14 @@ test('a single changed character is noticed', () => {
   assert.throws(() => decodePage(bytes, NAME), refusal('corrupt', /not a chronik-manifest-page/))
 })
 
-test('the manifest of another partition, which somebody copied here, leads to nothing', () => {
+test("a manifest copied from another partition's folder is rejected", () => {
   const elsewhere = NAME.replace('/3/', '/4/')
   assert.notEqual(elsewhere, NAME)
   const copied = encodeManifest(MANIFEST)
   assert.throws(() => decodeManifest(copied, elsewhere), refusal('corrupt', /it is of topics/))
 })
 
-test('what no partition can have is not written', () => {
+test('an inconsistent manifest is not written', () => {
   const [first, second] = [tieredSegment(0, 10), tieredSegment(10, 20)]
   const impossible: readonly [Manifest, RegExp][] = [
     [tieredManifest([first, tieredSegment(11, 20)]), /11 comes after 10/],

@@ -1,5 +1,5 @@
-// Manifests and their pages as JSON that people can read: one line for each segment, objects by their names in the manifest's own folder,
-// and at the end a checksum of all text before it, since a wrong digit would be JSON as well.
+// Encodes manifests and their pages as human-readable JSON: one line per segment, with object names relative to the manifest's
+// folder. A final checksum covers all text before it, because a corrupted digit would still be valid JSON.
 
 import { asLeaderEpoch, asOffset, type Offset } from '../base/brand.ts'
 import type { EpochStart } from '../base/epoch-table.ts'
@@ -33,13 +33,13 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
   })
 }
 
-/** Fails with ObjectStoreError `corrupt`, and `refused` where a later version wrote it. `name`: of the object, for people. */
+/** Throws ObjectStoreError: `corrupt`, or `refused` if a later version wrote it. `name` is the manifest's object name. */
 export function decodeManifest(bytes: Uint8Array, name: string): Manifest {
   return decode(bytes, name, MANIFEST, (fields) => {
     const topicId = fields.text('topicId')
     const partition = fields.whole('partition')
     const folder = partitionFolder({ topicId, partition })
-    // What it leads to is deleted one day.
+    // Reject another partition's manifest, because the objects it references would eventually be deleted.
     if (!name.startsWith(folder)) throw new FieldError(`it is of ${folder}`)
     const end = fields.object('end')
     const manifest: Manifest = {
@@ -61,12 +61,12 @@ export function decodeManifest(bytes: Uint8Array, name: string): Manifest {
   })
 }
 
-/** Of segments without a gap between them. */
+/** Encodes a page. The segments must be contiguous. */
 export function encodePage(folder: string, segments: readonly TieredSegment[]): Uint8Array {
   return encode(PAGE, { segments: segments.map((segment) => shown(folder, segment)) })
 }
 
-/** As `decodeManifest`. */
+/** Throws as `decodeManifest` does. */
 export function decodePage(bytes: Uint8Array, name: string): readonly TieredSegment[] {
   const folder = name.slice(0, name.lastIndexOf('/') + 1)
   return decode(bytes, name, PAGE, (fields) => {
@@ -77,7 +77,7 @@ export function decodePage(bytes: Uint8Array, name: string): readonly TieredSegm
   })
 }
 
-/** Each field has a line, and each item of a list, too. */
+/** Writes one line per field and per list item. */
 function encode(format: ObjectFormat, fields: Readonly<Record<string, unknown>>): Uint8Array {
   const lines = Object.entries({ ...format, ...fields }).map(([name, value]) => {
     const text =
@@ -143,7 +143,7 @@ const shown = (folder: string, segment: TieredSegment): TieredSegment => ({
   ...(segment.aborted === undefined ? {} : { aborted: segment.aborted }),
 })
 
-/** A manifest leads to nothing outside its folder: what it calls garbage is deleted. */
+/** A manifest must not reference anything outside its folder, because what it lists as garbage is deleted. */
 function objectName(folder: string, file: string): string {
   if (!isFileName(file)) throw new FieldError(`${JSON.stringify(file)} is not a file in ${folder}`)
   return `${folder}${file}`
@@ -155,7 +155,7 @@ function fileName(folder: string, name: string): string {
   throw new Error(`${name} is not a file in ${folder}`)
 }
 
-/** Why it can't be what a partition has in the bucket. */
+/** Returns why the manifest is inconsistent, or undefined if it is valid. */
 function problemOf(manifest: Manifest): string | undefined {
   const { start, end, pages, segments, epochs } = manifest
   const all = [...pages, ...segments]

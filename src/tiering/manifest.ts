@@ -1,5 +1,5 @@
-// What the bucket has of one partition, as an object that is written anew with every change: the metadata names the one in force
-// (`base/tier-state.ts`). It also has what a cluster without this one's metadata needs to begin where it ends.
+// A manifest lists one partition's tiered segments. Every change writes a new manifest object, and the metadata names the committed
+// one (`base/tier-state.ts`). It also has everything that a cluster without this one's metadata needs to continue the log.
 
 import type { Offset } from '../base/brand.ts'
 import type { EpochStart } from '../base/epoch-table.ts'
@@ -13,49 +13,52 @@ export interface Manifest {
   /** The first offset that readers may ask for; the first segment may begin below it. */
   readonly start: Offset
   readonly end: Position
-  /** Of the log, from `start` to `end`. */
+  /** The log's leader epochs from `start` to `end`. */
   readonly epochs: readonly EpochStart[]
-  /** What is before `segments`, oldest first: lists of their own, so that a long one is not written again for each segment. */
+  /**
+   * The segments before `segments`, oldest first. They are in separate objects, so that a long list is not rewritten for each new
+   * segment.
+   */
   readonly pages: readonly ManifestPage[]
-  /** The newest, without a gap between them. */
+  /** The newest segments, contiguous and in offset order. */
   readonly segments: readonly TieredSegment[]
-  /** Objects that nothing leads to any more, and that may still be there. */
+  /** Objects that are no longer referenced, and may not have been deleted yet. */
   readonly garbage: readonly string[]
   /**
-   * Manifests with records that the cluster lost when somebody accepted a loss, and that it may have other records in the place of. Nobody
-   * deletes what they lead to but people, and the end of the topic.
+   * Manifests with records that were lost when an operator accepted data loss, and whose offsets may have been reused. Their objects
+   * are deleted only manually or with the topic.
    */
   readonly setAside: readonly string[]
 }
 
-/** Speaks of those of its segments that count: the object may list older ones before them, which are gone. */
+/** Summarizes the live segments of a page. The page object may also list older segments that have expired. */
 export interface ManifestPage {
-  /** An object that holds a list of segments. */
+  /** The name of the object that lists the segments. */
   readonly name: string
   readonly from: Offset
   /** Exclusive. */
   readonly to: Offset
   readonly segments: number
   readonly bytes: number
-  /** Or less, where older segments are gone. */
+  /** An upper bound once older segments of the page have expired. */
   readonly maxTimestampMs: number
 }
 
 export interface TieredSegment {
   readonly from: Offset
-  /** Exclusive. The object goes on above it where the cluster lost the records there: they don't count. */
+  /** Exclusive. The object may contain batches beyond it that the cluster lost, and those are ignored. */
   readonly to: Offset
-  /** Of the whole object with the records. */
+  /** The size of the whole records object. */
   readonly bytes: number
-  /** -1 where it holds no timestamp. */
+  /** -1 if the segment has no timestamp. */
   readonly maxTimestampMs: number
-  /** Of its first batch; -1 where that has none. */
+  /** The timestamp of the first batch, or -1 if it has none. */
   readonly firstTimestampMs: number
-  /** An object that holds the record batches, as a segment file of Kafka's does. */
+  /** The name of the object with the record batches, in the format of a Kafka segment file. */
   readonly records: string
-  /** An object that holds its indexes and whatever else belongs to it, each part with its name (`segment-extras.ts`). */
+  /** The name of the object with the segment's indexes and other named parts (`segment-extras.ts`). */
   readonly extras: string
-  /** Absent where no aborted transaction overlaps it. Otherwise `extras` lists them, and the records are unusable without it. */
+  /** Absent if no aborted transaction overlaps the segment. Otherwise `extras` lists them, and the records are unusable without it. */
   readonly aborted?: {
     readonly transactions: number
     /** The size of the whole `extras` object. */

@@ -1,15 +1,15 @@
-// How objects of a partition are called, below the folder of its cluster. Each has a name of its own, with the epoch of the leader that
-// wrote it and a random id: no name is ever used for other records, so a late write of an older leader can't replace another one's.
+// The names of a partition's objects, relative to the cluster's folder. Each name includes the writing leader's epoch and a random
+// id. No name is ever reused for other records, so a late write by an old leader cannot overwrite another leader's object.
 
 import type { LeaderEpoch, LogId, Offset } from '../base/brand.ts'
 import type { Random } from '../env/env.ts'
 
 const OFFSET_DIGITS = 20
 const ID_BYTES = 8
-/** As the objects of this partition are called; no name of another folder is one. */
+/** Matches the file name of a partition's object. It allows no slash, so it cannot point into another folder. */
 const FILE_NAME = /^[0-9a-z][0-9a-z-]*\.(log|extras|json)$/
 
-/** All topics of a cluster, with one folder for each topic, and in it one for each partition. */
+/** The folder with a subfolder for each topic, which in turn has one for each partition. */
 export const TOPICS_FOLDER = 'topics/'
 
 export interface TieredPartition {
@@ -22,18 +22,18 @@ export const topicFolder = (topicId: string): string => `${TOPICS_FOLDER}${topic
 export const partitionFolder = ({ topicId, partition }: TieredPartition): string =>
   `${topicFolder(topicId)}${partition}/`
 
-/** `<topic id>-<partition>` */
+/** Parses a log id of the form `<topic id>-<partition>`. */
 export function tieredPartitionOf(log: LogId): TieredPartition {
   const at = log.lastIndexOf('-')
   return { topicId: log.slice(0, at), partition: Number(log.slice(at + 1)) }
 }
 
-/** Whether a manifest in the folder may speak of an object by this name. */
+/** Whether `name` is a valid file name for an object that a manifest references. */
 export const isFileName = (name: string): boolean => FILE_NAME.test(name)
 
 export const isManifest = (name: string): boolean => name.includes('/manifest-')
 
-/** New names for what a leader writes in one epoch. */
+/** Generates unique names for the objects that a leader writes in one epoch. */
 export class NewObjectNames {
   readonly #folder: string
   readonly #epoch: LeaderEpoch
@@ -45,7 +45,7 @@ export class NewObjectNames {
     this.#random = random
   }
 
-  /** Of a segment that begins there. */
+  /** Names the two objects of a segment that starts at offset `from`. */
   segment(from: Offset): { readonly records: string; readonly extras: string } {
     const stem = this.#named(String(from).padStart(OFFSET_DIGITS, '0'))
     return { records: `${stem}.log`, extras: `${stem}.extras` }

@@ -1,4 +1,4 @@
-// What belongs to a segment comes back as it was written; the first version's is read for ever.
+// A segment's extras round-trip, and those of the first version stay readable forever.
 
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
@@ -24,7 +24,7 @@ const plain = ({ offsetIndex, timeIndex, producers, abortedIndex }: ReturnType<t
   abortedIndex: Uint8Array.from(abortedIndex),
 })
 
-test('the parts of a segment come back as they were written, from the first version on', () => {
+test("a segment's extras round-trip, and the fixture of the first version is readable", () => {
   assert.deepEqual(plain(decodeExtras(encodeExtras(EXTRAS), 'x')), EXTRAS)
   const without = { ...EXTRAS, producers: undefined }
   assert.deepEqual(plain(decodeExtras(encodeExtras(without), 'x')), without)
@@ -34,7 +34,7 @@ test('the parts of a segment come back as they were written, from the first vers
   assert.deepEqual(plain(decodeExtras(readFileSync(FIXTURE), 'x')), EXTRAS)
 })
 
-test('aborted transactions come back as they were first written', () => {
+test('aborted transactions round-trip in their original encoding', () => {
   const aborted = [
     { producerId: 2 ** 52 + 5, firstOffset: asOffset(82), lastOffset: asOffset(85) },
     { producerId: 9, firstOffset: asOffset(40), lastOffset: asOffset(120) },
@@ -51,14 +51,14 @@ test('aborted transactions come back as they were first written', () => {
   }
 })
 
-test('a part that this build does not know is passed over', () => {
+test('a part that this build does not know is skipped', () => {
   const [head = '', ...rest] = Buffer.from(encodeExtras(EXTRAS)).toString('latin1').split('\n')
   const more = head.replace('"parts":[', '"parts":[{"name":"later","bytes":0,"crc32c":"00000000"},')
   const bytes = Buffer.from([more, ...rest].join('\n'), 'latin1')
   assert.deepEqual(plain(decodeExtras(bytes, 'x')), EXTRAS)
 })
 
-test('changed, missing and later bytes are refused by their object', () => {
+test("corrupt, truncated and later-version extras are rejected with the object's name", () => {
   const bytes = encodeExtras(EXTRAS)
   const wrong = bytes.slice()
   wrong[wrong.length - 1]! ^= 1

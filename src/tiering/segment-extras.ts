@@ -1,6 +1,6 @@
-// What belongs to a segment in the bucket beside its records, in one object: a line of JSON that names the parts with their lengths, then
-// the parts themselves. Indexes are as Kafka writes them, called by the ending of its files. A reader passes over parts that it does not
-// know, so others can join them.
+// A tiered segment's extras: one object with everything besides its records. A line of JSON lists the parts and their lengths, and
+// the parts follow. Indexes are in Kafka's format and named after its file extensions. Readers skip unknown parts, so new ones can be
+// added.
 
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
@@ -19,16 +19,16 @@ export interface SegmentExtras {
   readonly offsetIndex: Uint8Array
   /** As in a `.timeindex` file. */
   readonly timeIndex: Uint8Array
-  /** What was known of the partition's producers, as of a position in this segment or at its end. */
+  /** A snapshot of the partition's producer state, as of a position in this segment or at its end. */
   readonly producers: Snapshot | undefined
-  /** See `aborted-index.ts`. Empty where no aborted transaction overlaps the segment, as always below feature level 8. */
+  /** See `aborted-index.ts`. Empty if no aborted transaction overlaps the segment, as always below feature level 8. */
   readonly abortedIndex: Uint8Array
 }
 
-/** Readers fetch some MB at once: a closer index would only be more to fetch. */
+/** Readers fetch several MB at once, so a denser index would only be more to download. */
 export const INDEX_INTERVAL_BYTES = 64 * 1024
 
-/** `bytesMin`: the line of JSON is padded with spaces to reach this size, which a manifest has recorded for the object. */
+/** Pads the JSON line with spaces until the object has `bytesMin` bytes, to match the size that a manifest has recorded. */
 export function encodeExtras(extras: SegmentExtras, bytesMin = 0): Uint8Array {
   const { offsetIndex, timeIndex, producers, abortedIndex } = extras
   const parts: { readonly name: string; readonly at?: Position; readonly content: Uint8Array }[] = [
@@ -50,7 +50,7 @@ export function encodeExtras(extras: SegmentExtras, bytesMin = 0): Uint8Array {
   return Buffer.concat([Buffer.from(head), ...parts.map(({ content }) => content)])
 }
 
-/** Fails with ObjectStoreError as `readJsonObject` does. `name`: of the object, for people. */
+/** Throws ObjectStoreError as `readJsonObject` does. `name` identifies the object in error messages. */
 export function decodeExtras(bytes: Uint8Array, name: string): SegmentExtras {
   const headBytes = bytes.indexOf(LINE_END) + 1
   const head = new TextDecoder().decode(bytes.subarray(0, headBytes))

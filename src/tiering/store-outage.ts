@@ -1,5 +1,5 @@
-// While the object store is away, one call after the other finds that out, after pauses that grow, instead of all partitions at once. The
-// first one that works ends it.
+// Backoff during an object store outage: one request at a time probes the store, at growing intervals, instead of all partitions at
+// once. The first success ends the outage.
 
 import type { Clock, Random } from '../env/env.ts'
 import { backoffMs, wideJitter } from '../env/retry.ts'
@@ -7,7 +7,7 @@ import type { TierPace } from './tier-pace.ts'
 
 const PAUSE_MS_MIN = 1000
 
-/** Half of it to all of it, so that not everybody comes back at once. */
+/** Exponential backoff with jitter between half and the full delay, so that retries do not synchronize. */
 export function pauseMs(
   failures: number,
   { outageMs }: Pick<TierPace, 'outageMs'>,
@@ -31,12 +31,12 @@ export class StoreOutage {
     return this.#failures > 0
   }
 
-  /** Until somebody may try; 0: at once. */
+  /** How long until the next probe may start. 0 means now. */
   get waitMs(): number {
     return this.lasts ? Math.max(0, this.#untilMs - this.#env.clock.monotonicMs()) : 0
   }
 
-  /** Those that were under way when it began count once. */
+  /** Records a failure. Requests that were in flight when the outage began count as one. */
   failed(): void {
     if (this.waitMs > 0) return
     this.#failures++

@@ -1,4 +1,4 @@
-// What operators ask of tiered storage: `chronik tier check` and `chronik tier claim`.
+// The operator commands of tiered storage: `chronik tier check` and `chronik tier claim`.
 
 import type { LogId } from '../base/brand.ts'
 import type { Env } from '../env/env.ts'
@@ -30,15 +30,15 @@ export interface TierAdminOptions {
   readonly metadata: Pick<TierMetadata, 'catchUp' | 'tiers'>
   readonly cleaner: Pick<TierCleaner, 'checkOrphans'>
   readonly fence: Pick<BucketFence, 'check' | 'claim'>
-  /** Undefined: the topic is deleted. */
+  /** Returns undefined if the topic has been deleted. */
   readonly topicName: (topicId: string) => string | undefined
-  /** Uploads again what this node has on disk of the partition's damaged objects. */
+  /** Uploads the partition's damaged objects again, as far as this node has their records on disk. */
   readonly repair: (log: LogId) => void
 }
 
-/** Commands blame the node after ten seconds of silence. */
+/** The time limit for a response, because CLI commands report a node as unresponsive after ten seconds. */
 const RESPONSE_MS = 5_000
-/** For an election of the controller, or the renewal of the lease after a restart. */
+/** Long enough for a controller election, or for the lease renewal after a restart. */
 const WAIT_MS_MAX = 90_000
 const RETRY_MS = 1_000
 
@@ -54,7 +54,10 @@ export class TierAdmin {
     this.#jobs = new CheckJobs(options.env)
   }
 
-  /** Some partitions, after `after`; perhaps none yet. `remove`: their orphans are deleted. Fails with ObjectStoreError. */
+  /**
+   * Checks one page of partitions after the cursor `after`. The page is empty while the step is still running. `remove` deletes
+   * orphans. Throws ObjectStoreError.
+   */
   async check(remove: boolean, after?: string): Promise<TierCheckPage> {
     const deadline = new Deadline(this.#options.env.clock, RESPONSE_MS)
     const fence = await this.#retrying(RESPONSE_MS, () => this.#options.fence.check())
@@ -85,13 +88,13 @@ export class TierAdmin {
       const topic = topicName(topicId)
       if (topic !== undefined) damaged.push(...objects.map((one) => ({ topic, partition, ...one })))
       if (objects.length > 0) repair(log)
-      // What looks like an orphan may be the only other copy of what is damaged.
+      // Skip the orphan check of a damaged partition: an apparent orphan may be the only other copy of the damaged data.
       return objects.length === 0
     }
     return { ...(await cleaner.checkOrphans(remove, after, inspect)), damaged }
   }
 
-  /** A partition whose objects the store refuses to show counts as damaged, and the others are still checked. */
+  /** If the store denies access to a partition's objects, it counts as damaged and the others are still checked. */
   async #damageOf(log: LogId): Promise<readonly DamagedObject[]> {
     const { store, metadata } = this.#options
     try {

@@ -1,4 +1,4 @@
-// How one manifest follows from another: with more segments, without those that the log start has passed, without what the log lost.
+// Derives the next manifest from the current one: adding segments, dropping expired ones, or dropping those that the log has lost.
 
 import { assert } from '../base/assert.ts'
 import type { Offset } from '../base/brand.ts'
@@ -8,23 +8,26 @@ import type { TierState } from '../base/tier-state.ts'
 import type { Manifest, ManifestPage, TieredSegment } from './manifest.ts'
 import type { TierList } from './tier-list.ts'
 
-/** A log at one moment: what it says later may not go together with it. */
+/** A consistent snapshot of a log's offsets and epochs. The live log may change across an await. */
 export interface TieredLogView {
   readonly start: Offset
-  /** Where it begins on this replica's disk. */
+  /** The local log start offset of this replica. */
   readonly localStart: Offset
   readonly end: Offset
   readonly epochs: EpochTable
 }
 
-/** Everything below the offset, as a position that outlives an epoch which begins right there and may not be committed. */
+/**
+ * Returns the position just after all records below `offset`. It ignores an epoch that starts exactly there, which may not be
+ * committed.
+ */
 export function positionAt(epochs: EpochTable, offset: Offset): Position {
   const { entries } = epochs
   const before = entries.findLast(({ start }) => start < offset)
   return { epoch: (before ?? entries[0])?.epoch ?? NO_EPOCH, offset }
 }
 
-/** Of a log that the bucket has nothing of, yet or any more. */
+/** Returns a manifest without segments that starts and ends at `start`. */
 export function emptyTier(
   of: Pick<Manifest, 'clusterId' | 'topic' | 'topicId' | 'partition'>,
   { epochs }: Pick<TieredLogView, 'epochs'>,
@@ -48,7 +51,7 @@ export function emptyTier(
   }
 }
 
-/** `added` begins where the manifest ends, and the log holds that position. */
+/** Appends segments. `added` must start where the manifest ends, and the log must contain that position. */
 export function withSegments(
   manifest: Manifest,
   added: readonly TieredSegment[],
@@ -61,7 +64,7 @@ export function withSegments(
   return { ...manifest, end, epochs: [...manifest.epochs, ...later], segments: [...manifest.segments, ...added] }
 }
 
-/** Without the segments that the log start has passed, or the oldest `max` of them. Their objects become garbage. */
+/** Drops up to `max` of the oldest segments below the log start offset. Their objects become garbage. */
 export async function withoutOld(list: TierList, log: TieredLogView, max: number): Promise<Manifest> {
   const { manifest } = list
   if (log.start <= manifest.start) return manifest
@@ -77,7 +80,7 @@ export async function withoutOld(list: TierList, log: TieredLogView, max: number
   }
   assert(start <= log.start && gone.every(({ to }) => to <= start), 'an unexpired segment is dropped')
   const garbage = [...manifest.garbage, ...gone.flatMap(objectsOfSegment)]
-  // One that was set aside has to be readable as long as it is there, and it may have the same pages.
+  // Keep the pages if any manifest was set aside, because it may share them and must stay readable.
   const isShared = manifest.setAside.length > 0
   for (const { name, to } of manifest.pages) if (to <= start && !isShared) garbage.push(name)
   if (start > manifest.end.offset) {
@@ -94,8 +97,8 @@ export async function withoutOld(list: TierList, log: TieredLogView, max: number
 }
 
 /**
- * For a log that does not hold the manifest's end, and whose start it has followed: what goes on up to the last end of a segment that the
- * log holds. `name`: of the manifest, which is set aside with what the log does not have.
+ * Truncates a manifest whose end the log has lost, to the last segment end that the log contains. The manifest must already follow
+ * the log start offset. `name` is the old manifest, which is set aside with the lost records.
  */
 export async function withoutLost(list: TierList, name: string, log: TieredLogView): Promise<Manifest> {
   const { manifest } = list
@@ -105,7 +108,7 @@ export async function withoutLost(list: TierList, name: string, log: TieredLogVi
   const pages = manifest.pages.slice(0, manifest.pages.findLastIndex(({ to }) => isHeld(to)) + 1)
   const segments: TieredSegment[] = []
   for await (const segment of list.from(pages.at(-1)?.to ?? manifest.start)) {
-    // What the replica has let go of is in the bucket alone: of a segment that it holds in part, that part has to stay.
+    // Records deleted locally exist only in the bucket, so keep that part of a partly lost segment.
     const to = isHeld(segment.to) ? segment.to : log.localStart
     if (to <= segment.from || to <= log.start) break
     segments.push(to === segment.to ? segment : { ...segment, to })
@@ -120,7 +123,7 @@ export async function withoutLost(list: TierList, name: string, log: TieredLogVi
   return { ...manifest, end, epochs, pages, segments, setAside }
 }
 
-/** With the oldest `count` segments on a page. */
+/** Moves the oldest `count` segments to a new page called `name`. */
 export function withPage(manifest: Manifest, name: string, count: number): Manifest {
   const paged = manifest.segments.slice(0, count)
   const page: ManifestPage = {
@@ -134,7 +137,7 @@ export function withPage(manifest: Manifest, name: string, count: number): Manif
   return { ...manifest, pages: [...manifest.pages, page], segments: manifest.segments.slice(count) }
 }
 
-/** What the metadata says where this manifest is in force. */
+/** Returns the tier state that the metadata stores when this manifest is committed. */
 export function tierStateOf(manifest: Manifest, name: string): Omit<TierState, 'epoch'> {
   const { start, end, pages, segments } = manifest
   return {

@@ -1,13 +1,13 @@
-// How much goes into one batch, one manifest and one page.
+// Size limits for an upload batch, a manifest and a manifest page.
 
 export interface TierLimits {
-  /** So much is copied before a manifest is written: many small segments share one. */
+  /** A manifest is written after this many bytes or segments, so that many small segments share one. */
   readonly batchBytes: number
   readonly batchSegments: number
-  /** A manifest lists so many segments by itself; then the oldest go to a page. */
+  /** The most segments that a manifest lists directly. Beyond that, the oldest move to a page. */
   readonly listedSegments: number
   readonly pageSegments: number
-  /** While so many names wait to be deleted, no more segments are dropped: each manifest has them all. */
+  /** No more segments are dropped while this many objects await deletion, because every manifest lists them all. */
   readonly garbage: number
 }
 

@@ -1,4 +1,4 @@
-// The segments of a partition are found by offset and by time, whichever object lists them.
+// A partition's segments are found by offset and by time, whether the manifest or a page lists them.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -12,7 +12,7 @@ import { type TierList, TierLists } from './tier-list.ts'
 const NAME = `${TIERED_FOLDER}manifest-1-00.json`
 const SEGMENTS = Array.from({ length: 10 }, (_, i) => tieredSegment(i * 10, i * 10 + 10))
 
-/** Two pages of four segments, of which the first two are gone, and two more segments. */
+/** Two pages of four segments each, of which the first two have expired, followed by two more segments. */
 function stored(): MemoryObjects {
   const store = new MemoryObjects()
   const page = (name: string, all: readonly TieredSegment[], left = all): ManifestPage => {
@@ -41,7 +41,7 @@ async function listed(list: TierList, from: number): Promise<readonly number[]> 
   return found
 }
 
-test('a segment is found by an offset that it holds', async () => {
+test('a segment is found by any offset that it contains', async () => {
   const list = await new TierLists(stored()).open(NAME)
   const holding = async (offset: number) => (await list.holding(asOffset(offset)))?.from
   for (const [offset, from] of [
@@ -59,7 +59,7 @@ test('a segment is found by an offset that it holds', async () => {
   }
 })
 
-test('all from an offset on come in their order, without those that are gone', async () => {
+test('segments are listed in order from an offset on, without the expired ones', async () => {
   const list = await new TierLists(stored()).open(NAME)
   assert.deepEqual(await listed(list, 0), [20, 30, 40, 50, 60, 70, 80, 90])
   assert.deepEqual(await listed(list, 45), [40, 50, 60, 70, 80, 90])
@@ -83,7 +83,7 @@ test('the first segment that reaches a timestamp is found', async () => {
   assert.equal(await reaching(100), undefined)
 })
 
-test('what was read once is kept, by many readers, and only so much of it', async () => {
+test('manifests and pages are cached, shared between readers, and bounded in size', async () => {
   const store = stored()
   const lists = new TierLists(store, { itemsMax: 12 })
   await Promise.all([1, 2, 3].map(async () => listed(await lists.open(NAME), 0)))
@@ -92,7 +92,7 @@ test('what was read once is kept, by many readers, and only so much of it', asyn
   assert.ok(store.calls.length > 3, 'the manifest and both pages are 14 items')
 })
 
-test('a failure is not kept', async () => {
+test('a failed read is not cached', async () => {
   const store = stored()
   const lists = new TierLists(store)
   store.plan = () => ({ when: 'before', code: 'unavailable' })

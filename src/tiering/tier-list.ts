@@ -1,4 +1,4 @@
-// The segments that the bucket has of one partition, in their order, whatever objects list them.
+// The ordered list of a partition's tiered segments, across the manifest and its pages.
 
 import { partitionPoint } from '../base/binary-search.ts'
 import type { Offset } from '../base/brand.ts'
@@ -8,24 +8,24 @@ import type { Manifest, TieredSegment } from './manifest.ts'
 
 export interface TierList {
   readonly manifest: Manifest
-  /** The segment that holds the offset; undefined where the bucket does not have it. */
+  /** Returns the segment that contains the offset, or undefined if it is not tiered. */
   holding(offset: Offset): Promise<TieredSegment | undefined>
   /** The first segment with a timestamp at or after this one. */
   reaching(timestampMs: number): Promise<TieredSegment | undefined>
-  /** From the one that holds `offset`, or else the first above it, to the last. */
+  /** Yields the segments from the one that contains `offset`, or else the first above it, to the last. */
   from(offset: Offset): AsyncIterable<TieredSegment>
 }
 
-/** Segments, names and epochs in memory, each some hundred bytes. */
+/** The cache limit, counted in segments, names and epochs of a few hundred bytes each. */
 const ITEMS_MAX = 100_000
 
 interface Kept<T> {
   readonly loaded: Promise<T>
-  /** 1 until it is here. */
+  /** The entry's weight in the cache. 1 until it has loaded. */
   items: number
 }
 
-/** Opens the lists of all partitions. Objects never change, so what was read once is kept as long as there is room. */
+/** Opens and caches the segment lists of all partitions. Objects are immutable, so entries are evicted only for space. */
 export class TierLists {
   readonly #store: Pick<ObjectStore, 'get'>
   readonly #itemsMax: number
@@ -39,19 +39,19 @@ export class TierLists {
   }
 
   /**
-   * `name`: of the manifest, as the metadata has it. Fails with ObjectStoreError: `not-found` where another one has been in force for some
-   * time. So do the list's own calls.
+   * Opens the manifest called `name`. Throws ObjectStoreError, with code `not-found` if it was replaced some time ago. The returned
+   * list's methods throw the same way.
    */
   async open(name: string): Promise<TierList> {
     return this.of(await this.#load(name, decodeManifest, itemsOf))
   }
 
-  /** Of a manifest that is in no object yet, whose pages are. */
+  /** Returns the list for a manifest held in memory. Its pages must be in the bucket. */
   of(manifest: Manifest): TierList {
     return new PagedList(manifest, (page) => this.#load(page, decodePage, ({ length }) => length))
   }
 
-  /** What this node has just written need not be read. */
+  /** Caches a manifest that this node has just written, so that it need not be read back. */
   add(name: string, manifest: Manifest): void {
     const items = itemsOf(manifest)
     this.#kept.set(name, { loaded: Promise.resolve(manifest), items })

@@ -1,5 +1,5 @@
-// The manifests of one partition, as its leader writes them: which one is in force, and how the next one gets there. Its objects come
-// first, then the change of the metadata. What a change leaves behind is deleted, once nothing can lead to it any more.
+// Writes and commits one partition's manifests as its leader. A change writes its objects first and then commits the manifest in the
+// metadata. The objects that a change leaves behind are deleted once nothing can reference them any more.
 
 import { asOffset, type LeaderEpoch, type LogId, type Offset } from '../base/brand.ts'
 import type { TierChange, TierState } from '../base/tier-state.ts'
@@ -17,15 +17,15 @@ import type { TierList, TierLists } from './tier-list.ts'
 import type { TierPace } from './tier-pace.ts'
 import type { TierRegister } from './tier-register.ts'
 
-/** Deletions are late where the store was away. */
+/** How many deletion delays to wait before replacing a missing manifest. Deletions run late after a store outage. */
 const DELETIONS_WAITED = 3
 
-/** The metadata gave no certain answer: the change is asked for again. */
+/** Thrown when the outcome of a manifest change is unknown. The change must be retried. */
 export class Unsettled extends Error {
   override readonly name = 'Unsettled'
 }
 
-/** Another change was in force before this one: what is in force has to be looked at again. */
+/** Thrown when another change was committed first. The committed manifest must be loaded again. */
 export class Overtaken extends Error {
   override readonly name = 'Overtaken'
 }
@@ -33,15 +33,15 @@ export class Overtaken extends Error {
 export interface ManifestInForce {
   readonly name: string
   readonly list: TierList
-  /** The bucket does not have it, and nobody needs it any more: the list is what takes its place. */
+  /** True if the manifest is missing from the bucket but no longer needed. `list` is then its replacement. */
   readonly isGone: boolean
 }
 
-/** Records that are in the bucket, and that the log lost. */
+/** Records that are in the bucket but that the log has lost. */
 export interface LostRecords {
-  /** The one that lists them. */
+  /** The name of the manifest that lists them. */
   readonly manifest: string
-  /** Exclusive; the first is where the manifest ends that leaves them out. */
+  /** The exclusive end of the lost records. They start where the new manifest ends. */
   readonly to: Offset
 }
 
@@ -57,7 +57,7 @@ export interface TierManifestsOptions {
   readonly limits: TierLimits
   readonly times: Pick<TierPace, 'deletionMs'>
   readonly names: Pick<NewObjectNames, 'manifest' | 'page'>
-  /** Throws where this replica does not lead any more. */
+  /** Throws if this replica no longer leads. */
   readonly check: () => void
 }
 
@@ -66,7 +66,7 @@ interface AskedChange {
   readonly change: TierChange & { readonly to: Omit<TierState, 'epoch'> }
   readonly manifest: Manifest
   readonly copied: readonly TieredSegment[]
-  /** The manifest and its new pages. */
+  /** The names of the manifest and its new pages. */
   readonly lists: readonly string[]
   readonly lost: LostRecords | undefined
   isDoubtful: boolean
@@ -79,9 +79,9 @@ export class TierManifests {
   #tier: Pick<TierState, 'end' | 'segments'> | undefined
   #firstEnd: Offset | undefined
   #changedMs: number
-  /** Of the manifest in force, and whether it is gone from the bucket. */
+  /** The committed manifest's garbage objects, and whether each has been deleted yet. */
   readonly #garbage = new Map<string, 'there' | 'gone'>()
-  /** The metadata names it, and the bucket does not have it. */
+  /** A manifest that the metadata names but the bucket lacks, and when that was first noticed. */
   #missing: { readonly name: string; readonly sinceMs: number } | undefined
 
   constructor(options: TierManifestsOptions) {
@@ -89,27 +89,27 @@ export class TierManifests {
     this.#changedMs = options.env.clock.monotonicMs()
   }
 
-  /** The one that was in force when it was looked at last: null where there was none, undefined before the first time. */
+  /** The committed manifest's name as last seen. Null if there was none, undefined before the first load. */
   get name(): string | null | undefined {
     return this.#name
   }
 
-  /** What that one says: the metadata may say something else by now. */
+  /** The end and segment count of the manifest last seen. The metadata may have changed since. */
   get tier(): Pick<TierState, 'end' | 'segments'> | undefined {
     return this.#tier
   }
 
-  /** Where the first segment in the bucket ends; undefined where that is on a page that nobody had to read yet. */
+  /** The end offset of the first tiered segment, or undefined if it is on a page that has not been read yet. */
   get firstEnd(): Offset | undefined {
     return this.#firstEnd
   }
 
-  /** By the monotonic clock. */
+  /** When this writer last committed a manifest (or was created), on the monotonic clock. */
   get changedMs(): number {
     return this.#changedMs
   }
 
-  /** `settle` comes before everything else. */
+  /** True while a change has no known outcome. `settle` must then be called before anything else. */
   get isAsking(): boolean {
     return this.#asked !== undefined
   }
@@ -122,8 +122,8 @@ export class TierManifests {
   }
 
   /**
-   * Undefined where the bucket has nothing of this log. `bare`: what may take the place of a manifest that is gone; undefined where readers
-   * still need that, and a person has to bring it back.
+   * Loads the committed manifest. Returns undefined if the partition has no tiered data. If the manifest is missing, `bare` returns a
+   * replacement, or undefined if readers still need it and an operator must restore it.
    */
   async look(bare: (state: TierState) => Manifest | undefined): Promise<ManifestInForce | undefined> {
     const { register, log, lists, check } = this.#options
@@ -146,8 +146,8 @@ export class TierManifests {
   }
 
   /**
-   * The one that the metadata names is gone: the last one that is left takes its place. Not at once, since what nobody needs may be about
-   * to be deleted. Undefined: there is none, or not yet.
+   * Replaces a missing committed manifest with the newest complete one in the bucket. It waits first, because unneeded objects may be
+   * about to be deleted. Returns undefined if there is none, or it is too early.
    */
   async replaceMissing(): Promise<Manifest | undefined> {
     const { env, register, log, lists, epoch, store, names, check, disposal, times, topic } = this.#options
@@ -183,7 +183,7 @@ export class TierManifests {
     }
   }
 
-  /** `replaced` becomes garbage; `settle` then brings the new one into force. */
+  /** Writes the draft and its new pages, with `replaced` as garbage. `settle` then commits it. */
   async write(
     draft: Manifest,
     of: {
@@ -221,7 +221,7 @@ export class TierManifests {
     this.#asked = { change, manifest, copied: of.copied, lists, lost: of.lost, isDoubtful: false }
   }
 
-  /** Resolves when the one that was written is in force. Fails with `Unsettled`, to be called again, and `Overtaken`. */
+  /** Commits the written manifest. Throws `Unsettled`, after which it must be called again, or `Overtaken`. */
   async settle(): Promise<void> {
     const asked = this.#asked
     if (asked === undefined) return
@@ -242,7 +242,7 @@ export class TierManifests {
     if (lost !== undefined) this.#tellOf(lost, manifest)
   }
 
-  /** Gives up what was asked for: its objects go, unless it is in force after all. */
+  /** Abandons the pending change. Its objects are deleted unless it turns out to be committed. */
   leave(): void {
     const asked = this.#asked
     if (asked === undefined) return

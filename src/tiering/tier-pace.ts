@@ -1,22 +1,22 @@
-// How long object storage takes its time, and how much it takes at once, where there is no config for it. What is old can wait; in the
-// simulation it waits so little, and so little is so much, that everything happens within seconds.
+// The intervals and sizes of tiered storage that have no config. The intervals are long because old data can wait. The simulation
+// shrinks both, so that everything happens within seconds.
 
 import type { TierLimits } from './tier-limits.ts'
 
 export interface TierPace {
-  /** How often it is looked what there is to copy: segments are old when they are closed, and can wait. */
+  /** How often to check for segments to upload. Closed segments are not urgent. */
   readonly lookMs: number
-  /** A partition that had nothing to copy, and got nothing since, is looked at so often. */
+  /** The longest interval between checks of an idle partition that had nothing to upload. */
   readonly restMs: number
-  /** At most, between one call that finds the store away and the next. */
+  /** The longest backoff between probes of the store during an outage. */
   readonly outageMs: number
-  /** What nothing leads to any more may still be read by somebody: as Kafka's `file.delete.delay.ms`. */
+  /** The delay before unreferenced objects are deleted, since they may still be read. Like Kafka's `file.delete.delay.ms`. */
   readonly deletionMs: number
-  /** A start that moved within a segment changes little, and waits so long for another reason to write a manifest. */
+  /** When the log start offset moves within a segment, how long to wait for another reason to write a manifest. */
   readonly startMs: number
-  /** How often it is looked what deleted topics have left. */
+  /** How often to clean up after deleted topics. */
   readonly cleanMs: number
-  /** How often orphans are looked for, and how old they are before they go. */
+  /** How often to check for orphans, and how old they must be before they are deleted. */
   readonly orphansMs: number
 }
 
@@ -33,10 +33,10 @@ export const TIER_PACE: TierPace = {
 /** How often the bucket lease is renewed: 15 s. */
 export const leaseRenewalMs = ({ deletionMs }: TierPace): number => deletionMs / 4
 
-/** Others than the product's, for tests. */
+/** Overrides of the default intervals and limits, for tests. */
 export interface TieringBounds {
   readonly pace?: TierPace
   readonly limits?: TierLimits
-  /** Of one request that reads records. */
+  /** The size of one store request that reads records. */
   readonly partBytes?: number
 }

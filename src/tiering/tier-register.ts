@@ -1,16 +1,16 @@
-// What the cluster's metadata says of the bucket, as those see it who change what is there.
+// The interface through which uploaders read and change the tier states in the cluster metadata.
 
 import type { LogId } from '../base/brand.ts'
 import type { TierChange, TierState } from '../base/tier-state.ts'
 
 /**
- * `done`: it is in force, and `stateOf` says so on this node. `refused`: this call changed nothing and never will. `unknown`: it may have
- * been made, or may be made later; who asks for the same once more hears whether it is in force.
+ * `done`: the change is committed, and `stateOf` reflects it on this node. `refused`: this call changed nothing and never will.
+ * `unknown`: it may have been committed, or may be later. Repeating the same change reveals whether it was.
  */
 export type TierChangeOutcome = 'done' | 'refused' | 'unknown'
 
 export interface TierRegister {
-  /** As far as this node knows: a later one may be in force. It never goes back. */
+  /** Returns the tier state as this node knows it. It may be stale, but never goes backward. */
   stateOf(log: LogId): TierState | undefined
   change(change: TierChange): Promise<TierChangeOutcome>
 }

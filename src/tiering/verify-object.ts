@@ -1,5 +1,5 @@
-// Proof that the store has an object, from a read and not from the response to its upload: one ranged GET of its last bytes, which asks
-// for one byte more than there should be.
+// Verifies that the store has an object by reading it, instead of trusting the upload's response. One ranged GET fetches its last
+// bytes, and asks for one byte more than there should be.
 
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { TieredSegment } from './manifest.ts'
@@ -7,13 +7,16 @@ import { decodeExtrasOf } from './segment-extras.ts'
 
 export interface ExpectedObject {
   readonly name: string
-  /** Absent where the manifest does not record it: then the object must not be empty. */
+  /** The expected size. Absent if the manifest does not record it, in which case the object must merely not be empty. */
   readonly bytes?: number
-  /** Its last bytes, where they are known. */
+  /** The object's last bytes, if they are known. */
   readonly tail?: Uint8Array | undefined
 }
 
-/** What is wrong with the object, as the end of a sentence; undefined: nothing. Fails with ObjectStoreError where the store can't tell. */
+/**
+ * Returns what is wrong with the object, such as "is missing", or undefined if it is intact. Throws ObjectStoreError if the store
+ * cannot tell.
+ */
 export async function objectProblem(
   store: Pick<ObjectStore, 'get'>,
   { name, bytes, tail }: ExpectedObject,
@@ -39,8 +42,8 @@ export const expectedObjects = (segment: TieredSegment): readonly ExpectedObject
 ]
 
 /**
- * Reads the segment's whole list of aborted transactions, if it has one. Unlike an offset index, the list can't be rebuilt from the
- * segment. Fails with ObjectStoreError: `corrupt` or `not-found` where the list is damaged.
+ * Reads the segment's whole list of aborted transactions, if it has one. Unlike an offset index, the list cannot be rebuilt from the
+ * segment. Throws ObjectStoreError, with code `corrupt` or `not-found` if the list is damaged.
  */
 export async function verifyAbortedList(store: Pick<ObjectStore, 'get'>, segment: TieredSegment): Promise<void> {
   if (segment.aborted !== undefined) decodeExtrasOf(segment, await store.get(segment.extras))

@@ -1,5 +1,6 @@
-// The proof that a replica needs before it deletes local segments: its own object store has, now, every object that reading those offsets
-// takes. Uploads are verified too, but days may lie between the two, and this node may be configured with another store than the leader.
+// The check that a replica runs before it deletes local segments: its own object store must now have every object needed to read
+// those offsets. Uploads are verified too, but that may have been days ago, and this node may be configured with a different store
+// than the leader.
 
 import { asOffset, type Offset } from '../base/brand.ts'
 import type { TierState } from '../base/tier-state.ts'
@@ -8,11 +9,11 @@ import type { TierList } from './tier-list.ts'
 import { type ExpectedObject, expectedObjects, objectProblem, verifyAbortedList } from './verify-object.ts'
 
 export interface VerifiedRange {
-  /** Everything from the start of the range to here is in the store. */
+  /** Everything from the start of the range up to this offset is in the store. */
   readonly upTo: Offset
-  /** Why it is not the whole range. */
+  /** Why verification stopped early, or undefined if the whole range is verified. */
   readonly failure: string | undefined
-  /** The store has said that an object is missing or wrong, unlike a store that does not respond. */
+  /** True if the store reported an object as missing or wrong, as opposed to not responding. */
   readonly isDamaged?: boolean
 }
 
@@ -33,7 +34,7 @@ export async function verifyRange(
   }
   let upTo = from
   try {
-    // The list may come from the cache, so its own objects are verified as well.
+    // The list may come from the cache, so the manifest and its pages are verified as well.
     const list = await lists.open(state.manifest)
     const pages = list.manifest.pages.filter((page) => page.to > from && page.from < to)
     await verify([{ name: state.manifest }, ...pages.map(({ name }) => ({ name }))])

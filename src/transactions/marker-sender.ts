@@ -1,4 +1,4 @@
-// Carries a decided transaction's markers to its partitions, and retries each until it is committed or its partition is deleted.
+// Sends a decided transaction's markers to its partitions, and retries each until it is committed or its partition is deleted.
 
 import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
@@ -18,9 +18,9 @@ export interface MarkerTarget {
 export interface MarkerRound {
   readonly transactionalId: string
   readonly marker: Omit<TransactionMarker, 'leaderEpoch'>
-  /** As in `TransactionMetadata`. */
+  /** The ids of the transaction's topics. See `TransactionMetadata`. */
   readonly topicIds: readonly string[]
-  /** The partitions that still need the marker. The sender deletes each that is done. */
+  /** The partitions that still need the marker. The sender removes each one when it is done. */
   readonly remaining: Set<MarkerTarget>
   /** False once this node has stopped coordinating the transaction. */
   readonly isCurrent: () => boolean
@@ -35,7 +35,7 @@ export interface MarkerSenderOptions {
   readonly retries: RetryClock
 }
 
-/** With the delays of `RetryClock`, after about ten seconds. */
+/** With the delays of `RetryClock`, this attempt comes after about ten seconds. */
 const WARN_AT_ATTEMPT = 68
 const LOG_INTERVAL_MS = 60_000
 
@@ -58,15 +58,15 @@ export class MarkerSender {
     const offsets = [...round.remaining].filter(({ topic }) => topic === offsetsTopic)
     const output = [...round.remaining].filter(({ topic }) => topic !== offsetsTopic)
     const outputMarked = this.#awaitTopics(round).then(() => deliver(output))
-    // A commit's offsets go last, so that a committed offset implies committed output. Backups rely on that. An abort needs no order, and
-    // its group can't fetch stable offsets until the marker is written.
+    // A commit marks the offsets last, so that a committed offset implies committed output, which backups rely on. An abort needs no
+    // order, and its group can't fetch stable offsets until the marker is written.
     if (round.marker.committed) await outputMarked
     await Promise.all([outputMarked, deliver(offsets)])
   }
 
   /**
-   * Partitions are located by name. In stale metadata a name may still belong to a deleted topic, which would take the marker in place of
-   * its successor. Metadata that has all the topic ids is recent enough.
+   * Waits until the metadata has all of the transaction's topic ids, or has caught up. Partitions are located by name, and in stale
+   * metadata a name may still belong to a deleted topic, which would get the marker instead of its successor.
    */
   async #awaitTopics(round: MarkerRound): Promise<void> {
     const { cluster, retries } = this.#options
@@ -92,7 +92,7 @@ export class MarkerSender {
     }
   }
 
-  /** NONE: the partition needs nothing more. */
+  /** Sends the marker once. Returns NONE if the partition needs no further attempt. */
   async #attempt(round: MarkerRound, target: MarkerTarget): Promise<number> {
     const { cluster } = this.#options
     const { topic, partition } = target
@@ -108,20 +108,20 @@ export class MarkerSender {
     const errorCode = await this.#send(leader.nodeId, item)
     const isObsolete =
       errorCode === ErrorCode.TRANSACTION_COORDINATOR_FENCED || errorCode === ErrorCode.INVALID_PRODUCER_EPOCH
-    // Usually another coordinator has taken over, and this one must not go on to the offsets.
+    // A fencing error usually means that another coordinator has taken over, so this one must not proceed to the offsets.
     if (!isObsolete || !(await round.confirm())) return errorCode
-    // Otherwise the partition is ahead of `__transaction_state`, which only an accepted loss explains. No retry would succeed, and
-    // what stays open there is aborted as an orphan.
+    // This node is still the coordinator, so the partition is ahead of `__transaction_state`, which only an accepted data loss
+    // explains. No retry would succeed. A transaction that stays open there is aborted as an orphan.
     this.#warn('a partition refused a transaction marker as obsolete', round, target, errorCode)
     return ErrorCode.NONE
   }
 
-  /** On the partition's leader. */
+  /** Writes a marker. Runs on the partition's leader. */
   async #write(item: MarkerRpcItem): Promise<number> {
     const { topicId, partition, transactionVersion, ...marker } = item
     const { cluster } = this.#options
     if (cluster.participant(topicId, partition)?.isReadOnly === true) {
-      // Such a topic has taken no batch from a producer, and a marker would shift the copied offsets. But it may be writable by now.
+      // A read-only topic has no batches from producers, and a marker would shift its copied offsets. Check that it still is read-only.
       if (!(await cluster.caughtUp())) return ErrorCode.REQUEST_TIMED_OUT
       if (cluster.participant(topicId, partition)?.isReadOnly === true) return ErrorCode.NONE
     }

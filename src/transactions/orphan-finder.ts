@@ -15,7 +15,7 @@ export interface OrphanFinderOptions {
   readonly cluster: Pick<TransactionCluster, 'ledParticipants'>
   readonly inquiries: Pick<TransactionInquiries, 'ask'>
   readonly aborts: Counter
-  /** The coordinators are asked about a transaction once it has been open this long, and again at this interval. */
+  /** How long a transaction must be open before the coordinators are asked about it, and the interval between further inquiries. */
   readonly askAfterMs: number
 }
 
@@ -26,11 +26,11 @@ interface Suspect {
 }
 
 const SCAN_MS_MAX = 10_000
-/** After `hurry`, while partitions elect leaders and load their producer state. */
+/** The scan interval after `hurry`, while partitions elect leaders and load their producer state. */
 const HURRIED_SCAN_MS = 500
 const HURRY_MS = 60_000
 const SUSPECTS_PER_INQUIRY = 500
-/** Most partitions have no open transaction, and take a small part of a step of `Turns`. */
+/** The cost of scanning one partition, in `Turns` steps. It is small because most partitions have no open transaction. */
 const STEPS_PER_PARTITION = 0.05
 
 export class OrphanFinder {
@@ -38,7 +38,7 @@ export class OrphanFinder {
   /** When to ask about each transaction that the last scan saw. */
   #dueMs = new Map<string, number>()
   #hurryUntilMs = -Infinity
-  /** `hurry` was called since the last scan began. */
+  /** True if `hurry` was called since the last scan began. */
   #isReset = false
   /** Undefined during a scan. */
   #timer: Timer | undefined
@@ -52,7 +52,7 @@ export class OrphanFinder {
     this.#schedule(this.#scanMs)
   }
 
-  /** Checks every open transaction at once, whatever its age, and for a minute every further one that appears. */
+  /** Checks every open transaction immediately, whatever its age, and does the same for new ones for the next minute. */
   hurry(): void {
     this.#hurryUntilMs = this.#options.env.clock.monotonicMs() + HURRY_MS
     this.#isReset = true
@@ -64,7 +64,7 @@ export class OrphanFinder {
     this.#timer?.cancel()
   }
 
-  /** The caller has proof that no coordinator holds the transaction. */
+  /** Writes an abort marker directly. The caller must have proof that no coordinator holds the transaction. */
   async abort(participant: LocalParticipant, transaction: UnendedTransaction): Promise<ErrorCode> {
     const errorCode = await participant.transactions.abortOrphan(transaction)
     if (errorCode !== ErrorCode.NONE) return errorCode
@@ -128,8 +128,9 @@ export class OrphanFinder {
   }
 
   /**
-   * A suspect was seen before the coordinators confirm their state, so its join is in that state unless the transaction has ended
-   * since. Then the partition refuses the abort, which names the first and last offset. A suspect that stays undecided remains due.
+   * Aborts the suspects that no coordinator holds. Each was seen before the coordinators confirm their state, so that state includes
+   * its partition unless the transaction has ended since. In that case the partition rejects the abort, which names the first and
+   * last offset. A suspect without a verdict stays due.
    */
   async #check(suspects: readonly Suspect[]): Promise<void> {
     const { env, inquiries } = this.#options
@@ -146,12 +147,12 @@ export class OrphanFinder {
       this.#dueMs.set(suspect.key, env.clock.monotonicMs() + this.#options.askAfterMs)
     }
     if (this.#closed) return
-    // Not awaited: a partition that can't commit would stop the scan of all others. The next scan skips what has its marker.
+    // Don't await, because a partition that can't commit would stall the scan. The next scan skips transactions that have their marker.
     for (const { participant, transaction } of orphans) void this.abort(participant, transaction)
   }
 }
 
-/** No coordinator ever assigns the producer ids that restored batches have. */
+/** Whether the transaction came from a restore, whose producer ids no coordinator ever assigns. */
 function isRestored({ producerId }: UnendedTransaction): boolean {
   return producerId >= RETIRED_PRODUCER_IDS_FROM
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { countPartitions, hasPartition, packPartitions, unpackPartitions } from './partition-set.ts'
 
-/** Names and indexes that contain one another. */
+/** Topic names and partition indexes that are substrings of one another. */
 const TOPICS = ['a', 'aa', '1', '11', 'a.1']
 const INDEXES = [0, 1, 10, 11]
 

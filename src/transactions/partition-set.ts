@@ -11,12 +11,12 @@ type PartitionsByTopic = Iterable<readonly [topic: string, indexes: readonly num
 
 export const EMPTY_PARTITION_SET = '' as PartitionSet
 
-/** No valid topic name has a space or a comma. */
+/** Whether the name can be packed. Valid topic names always can, because they contain no space or comma. */
 export function isPackableTopic(topic: string): boolean {
   return topic !== '' && !/[ ,]/.test(topic)
 }
 
-/** Topics and partitions may be named more than once. */
+/** The input may repeat topics and partitions. */
 export function packPartitions(partitions: PartitionsByTopic): PartitionSet {
   const byTopic = new Map<string, Set<number>>()
   for (const [topic, indexes] of partitions) {

@@ -1,4 +1,4 @@
-// Back-off for retries that may be many: all that wait equally long share one timer.
+// Back-off for large numbers of concurrent retries. All retries with the same delay share one timer.
 
 import type { Timer, Timers } from '../env/env.ts'
 
@@ -11,7 +11,10 @@ export class RetryClock {
     this.#timers = timers
   }
 
-  /** Resolves when attempt number `attempt` + 1 is due: soon while a leader is elected, then each second. Never after `close`. */
+  /**
+   * Resolves when the attempt after `attempt` is due: quickly at first, to cover a leader election, then each second. Never after
+   * `close`.
+   */
   after(attempt: number): Promise<void> {
     if (this.#closed) return new Promise(() => {})
     const delayMs = attempt < 10 ? 10 : attempt < 60 ? 50 : 1_000

@@ -9,7 +9,7 @@ export interface LocalParticipant {
   readonly topic: string
   readonly topicId: string
   readonly index: number
-  /** While a restore or a cluster link fills the topic, the markers of its open transactions may be yet to come. */
+  /** True while a restore or a cluster link fills the topic. The markers of its open transactions may then still be on their way. */
   readonly isReadOnly: boolean
   readonly isLeader: boolean
   readonly transactions: TransactionParticipant
@@ -20,17 +20,17 @@ export interface TransactionCluster {
   /** The name of the topic in which groups keep their offsets. */
   readonly offsetsTopic: string
   nodes(): readonly NodeId[]
-  /** Whether the active feature level has transactions. */
+  /** Whether the active feature level supports transactions. */
   isEnabled(): boolean
-  /** True once this node's metadata holds everything that was committed before the call. */
+  /** Resolves with true once this node's metadata has everything that was committed before the call. */
   caughtUp(): Promise<boolean>
-  /** Of `__transaction_state`; undefined while it does not exist. */
+  /** The partition count of `__transaction_state`; undefined if the topic does not exist yet. */
   shardCount(): number | undefined
   shardOf(transactionalId: string, shardCount: number): number
   coordinatorOf(shard: number): NodeId | undefined
   createStateTopic(): Promise<ErrorCode>
   hasTopic(topicId: string): boolean
-  /** Undefined: this node's metadata has no such partition. */
+  /** Returns undefined if this node's metadata has no such partition. */
   locate(
     topic: string,
     partition: number,
@@ -38,6 +38,6 @@ export interface TransactionCluster {
   participant(topicId: string, partition: number): LocalParticipant | undefined
   /** The partitions that this node leads. */
   ledParticipants(): Iterable<LocalParticipant>
-  /** Undefined: the controller can't be reached. */
+  /** Resolves to undefined if the controller is unreachable. */
   nextProducerId(): Promise<number | undefined>
 }

@@ -9,7 +9,7 @@ import { coordinatorRig, PartitionDouble } from './testing/coordinator-rig.ts'
 const { NONE, NOT_LEADER_OR_FOLLOWER, COORDINATOR_NOT_AVAILABLE, INVALID_TXN_STATE } = ErrorCode
 const TIMEOUT_CHECK = 'transaction.abort.timed.out.transaction.cleanup.interval.ms'
 
-test('a commit is answered before its markers, and the offsets get theirs last', async () => {
+test('a commit is acknowledged before its markers are written, and the offsets get their marker last', async () => {
   const { a, offsets, begin, commit, now, stateOf, time, coordinator } = await coordinatorRig()
   const producer = await begin(['offsets', 'a', 'b'])
   a.markerError = NOT_LEADER_OR_FOLLOWER
@@ -62,7 +62,7 @@ test('a timeout does not decide a transaction whose commit has an unknown outcom
   assert.equal((await now(commit(producer))).errorCode, NONE)
 })
 
-test('joins share a record, wait for the last transaction, and lie above its markers', async () => {
+test('partition adds share a record, wait for the previous transaction, and are ordered after its markers', async () => {
   const { a, log, init, commit, now, time, coordinator } = await coordinatorRig()
   const first = (await now(init())).producer!
   const join = (topic: string, producer = first) =>
@@ -81,7 +81,7 @@ test('joins share a record, wait for the last transaction, and lie above its mar
   assert.deepEqual(await now(join('b')), { kind: 'refused', errorCode: ErrorCode.INVALID_PRODUCER_EPOCH })
 })
 
-test('a request that waits too long is told to retry', async () => {
+test('a request that waits too long gets a retriable error', async () => {
   const { a, begin, add, commit, now, time } = await coordinatorRig()
   const producer = await begin(['a'])
   a.markerError = NOT_LEADER_OR_FOLLOWER
@@ -106,7 +106,7 @@ test('a coordinator that may be deposed verifies nothing', async () => {
   assert.deepEqual(await now(coordinator.join(join)), { kind: 'refused', errorCode: COORDINATOR_NOT_AVAILABLE })
 })
 
-test('a new coordinator repeats all markers; a fenced one does not go on to the offsets', async () => {
+test('a new coordinator resends all markers, and a fenced one does not proceed to the offsets', async () => {
   const { a, b, offsets, log, begin, commit, now, stateOf, time } = await coordinatorRig()
   const producer = await begin(['a', 'b', 'offsets'])
   b.markerError = ErrorCode.TRANSACTION_COORDINATOR_FENCED
@@ -124,7 +124,7 @@ test('a new coordinator repeats all markers; a fenced one does not go on to the 
   assert.deepEqual(epochs, [[1, 3], [3]])
 })
 
-test('a partition counts as deleted only by current metadata', async () => {
+test('a partition counts as deleted only according to current metadata', async () => {
   const { topics, metadata, begin, commit, now, stateOf, time } = await coordinatorRig()
   const producer = await begin(['a'])
   topics.delete('a')
@@ -159,7 +159,7 @@ for (const verifyOnly of [true, false]) {
   })
 }
 
-test('a transaction whose topics the metadata has completes without the controller', async () => {
+test('a transaction whose topics are all in the metadata completes without the controller', async () => {
   const { metadata, begin, commit, now, stateOf } = await coordinatorRig()
   metadata.isCaughtUp = false
   await now(commit(await begin(['a', 'b'])))
@@ -173,7 +173,7 @@ test('a topic that is being restored gets no marker, and holds up no transaction
   assert.deepEqual([await stateOf(), a.markers], ['CompleteCommit', []])
 })
 
-test('a version 1 EndTxn from an older connection than the partitions ends nothing', async () => {
+test('a version 1 EndTxn from an older connection than the one that added the partitions has no effect', async () => {
   const { begin, add, commit, now, stateOf } = await coordinatorRig()
   const producer = await begin(['a'])
   await now(commit(producer, 0, 20))
@@ -217,7 +217,7 @@ test('ids, partitions and timeouts have limits', async () => {
   assert.deepEqual(errors, [LIMIT, LIMIT, NONE, LIMIT, INVALID_TRANSACTION_TIMEOUT, INVALID_REQUEST])
 })
 
-test("an operator's abort covers all partitions, fences the producer, and never tears a commit", async () => {
+test("an operator's abort covers all partitions, fences the producer, and never interrupts a commit", async () => {
   const { a, b, begin, commit, now, coordinator } = await coordinatorRig()
   const inA = { topic: 'a', partition: 0 }
   const first = await begin(['a', 'b'])
@@ -252,7 +252,7 @@ test('an orphan is aborted only when every coordinator has confirmed that it doe
   assert.deepEqual(openIds(), [[held.producerId], []])
 })
 
-test('a check at once finds young orphans, but leaves a topic that is being restored', async () => {
+test('an immediate check finds recent orphans, but skips a topic that is being restored', async () => {
   const { a, b, time, coordinator } = await coordinatorRig()
   a.begin({ producerId: 7, producerEpoch: 0 })
   b.begin({ producerId: RETIRED_PRODUCER_IDS_FROM, producerEpoch: 0 })
@@ -265,7 +265,7 @@ test('a check at once finds young orphans, but leaves a topic that is being rest
   assert.deepEqual(b.open, [])
 })
 
-test('a partition that cannot commit an abort does not keep the orphans of others open', async () => {
+test('a partition that cannot commit an abort does not block the aborts in other partitions', async () => {
   const { a, b, time, coordinator } = await coordinatorRig()
   a.begin({ producerId: 7, producerEpoch: 0 })
   a.transactions.abortOrphan = () => {
@@ -279,7 +279,7 @@ test('a partition that cannot commit an abort does not keep the orphans of other
   assert.deepEqual([a.open, b.open], [[], []])
 })
 
-test('the gauges count ids, and a transaction until its markers are committed', async () => {
+test('the gauges count ids, and count a transaction as open until its markers are committed', async () => {
   const { a, init, begin, commit, now, time, metrics } = await coordinatorRig()
   const gauges = () =>
     ['transactional_ids', 'transactions_open', 'transaction_oldest_open_seconds'].map((name) =>

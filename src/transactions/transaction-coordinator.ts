@@ -100,7 +100,7 @@ export class TransactionCoordinator implements TransactionJoinPort {
     this.#rpcs.close()
   }
 
-  /** This node has a replica of the partition of `__transaction_state`. */
+  /** Starts following a partition of `__transaction_state` that now has a replica on this node. */
   addPartition(partition: number, log: ReplicatedLog): void {
     this.#router.add(partition, log)
   }
@@ -130,7 +130,7 @@ export class TransactionCoordinator implements TransactionJoinPort {
     return shard?.init(id, request) ?? { errorCode }
   }
 
-  /** `connectedAtMs`: when the client's connection was accepted. */
+  /** `connectedAtMs` is when the client's connection was accepted. */
   async add(id: string, request: AddPartitions, connectedAtMs: number): Promise<TransitionResult> {
     const { shard, errorCode } = this.#route(id)
     return shard?.add(id, request, connectedAtMs) ?? { errorCode }
@@ -154,7 +154,10 @@ export class TransactionCoordinator implements TransactionJoinPort {
     return shard.describe(id) ?? ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
   }
 
-  /** The ids that this node coordinates. An error where a shard is loading or has just moved, so the list would be incomplete. */
+  /**
+   * Lists the ids that this node coordinates. Returns an error if a partition is loading or has just moved, as the list would be
+   * incomplete.
+   */
   async list(): Promise<TransactionRow[] | ErrorCode> {
     const led = [...this.#router.all()].filter(({ unavailable }) => unavailable !== ErrorCode.NOT_COORDINATOR)
     const confirmed = await Promise.all(led.map((shard) => shard.confirm()))
@@ -165,9 +168,9 @@ export class TransactionCoordinator implements TransactionJoinPort {
   }
 
   /**
-   * Aborts, for an operator, the transaction that a producer has open in a partition. If a coordinator holds it, that coordinator aborts
-   * all of it and fences the producer, unless a commit is decided (INVALID_TXN_STATE). Only an orphan gets a marker directly, and only
-   * from the partition's leader.
+   * Aborts a producer's open transaction in a partition, on an operator's request. If a coordinator holds it, that coordinator aborts
+   * the whole transaction and fences the producer, unless a commit is already decided (INVALID_TXN_STATE). Only an orphan gets a
+   * marker directly, and only on the partition's leader.
    */
   async abort(open: ProducerInPartition): Promise<ErrorCode> {
     const { cluster } = this.#options
@@ -191,7 +194,10 @@ export class TransactionCoordinator implements TransactionJoinPort {
     return participant?.isLeader === true ? ErrorCode.INVALID_TXN_STATE : ErrorCode.NOT_LEADER_OR_FOLLOWER
   }
 
-  /** Has every node look for orphaned transactions at once: after a loss was accepted, before their producers' next commits adopt them. */
+  /**
+   * Makes every node look for orphaned transactions now. Used after an accepted data loss, before their producers' next commits adopt
+   * them.
+   */
   checkOrphans(): void {
     const { cluster } = this.#options
     if (!cluster.isEnabled()) return
@@ -199,7 +205,7 @@ export class TransactionCoordinator implements TransactionJoinPort {
     for (const node of cluster.nodes()) void this.#sendOrphanCheck(node, cluster.nodeId)
   }
 
-  /** As `checkOrphans`, for the partitions that this node leads. */
+  /** Like `checkOrphans`, but only for the partitions that this node leads. */
   checkLocalOrphans(): void {
     this.#orphans.hurry()
   }

@@ -1,5 +1,5 @@
-// Asks every partition of `__transaction_state` about transactions of which only a data partition's side is known. A batch carries a
-// producer id but no transactional id, so nothing says which coordinator to ask.
+// Asks every partition of `__transaction_state` about transactions that are open in a data partition. A batch carries a producer id
+// but no transactional id, so there is no way to tell which coordinator to ask.
 
 import type { NodeId } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
@@ -32,8 +32,8 @@ export class TransactionInquiries {
   }
 
   /**
-   * A verdict for each transaction, as `TransactionPartition.inquire` or, with `abort`, `TransactionPartition.abort` gives it. It says "not
-   * held" only if every shard has confirmed that; where one is missing, it is COORDINATOR_NOT_AVAILABLE.
+   * Returns a verdict for each transaction, from `TransactionPartition.inquire` or, with `abort`, `TransactionPartition.abort`. The
+   * verdict is "not held" only if every coordinator partition confirms that. If one did not respond, it is COORDINATOR_NOT_AVAILABLE.
    */
   async ask(transactions: readonly ProducerInPartition[], abort = false): Promise<number[]> {
     const { cluster } = this.#options
@@ -74,7 +74,7 @@ export class TransactionInquiries {
   }
 }
 
-/** The holder's verdict, if there is one. */
+/** Combines the coordinators' verdicts, preferring that of the one that holds the transaction. */
 function combined(verdicts: readonly number[]): number {
   return (
     verdicts.find((verdict) => !isNotHeld(verdict)) ?? verdicts.find((verdict) => verdict !== NOT_FOUND) ?? NOT_FOUND

@@ -1,4 +1,5 @@
-// Both ends of a join: the leader of a partition asks, and the transaction's coordinator adds or verifies the partition.
+// The client and server of a transaction join: a partition's leader asks the coordinator to add the partition to a transaction, or to
+// verify it.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Route } from '../replicated-log/partition-router.ts'
@@ -21,7 +22,7 @@ export interface TransactionJoinsOptions {
   readonly route: (transactionalId: string) => Route<TransactionPartition>
 }
 
-/** How a partition maps the coordinator's fatal errors. All others are retriable. */
+/** Maps the coordinator's fatal errors to those that the partition returns. All other errors are retriable. */
 const FINAL_ERRORS: ReadonlyMap<number, ErrorCode> = new Map<number, ErrorCode>([
   [ErrorCode.PRODUCER_FENCED, ErrorCode.INVALID_PRODUCER_EPOCH],
   [ErrorCode.INVALID_PRODUCER_ID_MAPPING, ErrorCode.INVALID_PRODUCER_ID_MAPPING],
@@ -56,7 +57,7 @@ export class TransactionJoins implements TransactionJoinPort {
     return refused(FINAL_ERRORS.get(errorCode) ?? ErrorCode.COORDINATOR_NOT_AVAILABLE)
   }
 
-  /** The partitions that one producer adds are one transition. */
+  /** Handles a batch of joins. All partitions that one producer adds share a single transition. */
   #answer(joins: readonly TransactionJoin[]): Promise<JoinRpcResult>[] {
     const added = new Map<TransactionJoin, Promise<JoinRpcResult>>()
     const byProducer = Map.groupBy(

@@ -32,16 +32,19 @@ export interface TransactionMetadata extends ProducerIdAndEpoch {
   readonly previousProducerId: number
   /** In a Prepare state whose epochs are exhausted, the producer id that takes over on completion; otherwise -1. */
   readonly nextProducerId: number
-  /** The epoch before the last bump, if its holder may continue with the new one. -1 if the bump fenced it. */
+  /** The epoch before the last bump, if its producer may continue with the new one. -1 if the bump fenced that producer. */
   readonly lastProducerEpoch: number
   readonly timeoutMs: number
   readonly partitions: PartitionSet
-  /** Of the topics that `partitions` named when they joined. A name may have several, and an internal topic needs none. */
+  /**
+   * The ids of the topics in `partitions` at the time they were added. A recreated topic may have several, and an internal one needs
+   * none.
+   */
   readonly topicIds: readonly string[]
   /** When the latest transaction began, or -1. */
   readonly startMs: number
   readonly updatedMs: number
-  /** In a Prepare state, 2 means that the epoch was raised for the markers. Kafka writes 0 for version 1. */
+  /** The transaction version. In a Prepare state, 2 means that the epoch was bumped for the markers. Kafka writes 0 for version 1. */
   readonly clientVersion: 0 | 2
 }
 

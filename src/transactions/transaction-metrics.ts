@@ -6,7 +6,7 @@ import type { Counter, Metrics } from '../base/metrics/registry.ts'
 
 export type ForcedAbortReason = 'timeout' | 'fenced' | 'operator' | 'orphan'
 
-/** Of one shard, while this node coordinates it. */
+/** The counts of one partition of `__transaction_state` that this node leads. */
 export interface TransactionCounts {
   readonly ids: number
   readonly open: number

@@ -1,5 +1,5 @@
-// One partition of `__transaction_state` on this node. While the node leads it, the shard decides its ids' requests, completes decided
-// transactions, aborts those that time out, and expires unused ids.
+// One partition of `__transaction_state` on this node. While the node leads it, it handles the requests of its transactional ids,
+// completes decided transactions, aborts those that time out, and expires unused ids.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { BoundLog } from '../env/bound-log.ts'
@@ -43,18 +43,21 @@ export interface TransactionPartitionOptions {
   readonly metrics: TransactionMetrics
   readonly bounds: BoundLog
   readonly seldomLog: SeldomLog
-  /** What all shards of this node count against `chronik.transactional.ids.max`. */
+  /** The total that this node's coordinator partitions count against `chronik.transactional.ids.max`. */
   readonly totalWeight: () => number
   readonly nextProducerId: () => Promise<number | undefined>
 }
 
 export interface EndTransactionResult extends TransitionResult {
-  /** The request came over an older connection than the transaction's partitions, so it may be meant for an earlier transaction. */
+  /**
+   * True if the request came over an older connection than the one that added the partitions, and may be meant for an earlier
+   * transaction.
+   */
   readonly isStale?: boolean
 }
 
 const COMMIT_TIMEOUT_MS = 5_000
-/** Looking at a row takes a small part of a step of `Turns`. */
+/** The cost of scanning one row, in `Turns` steps. */
 const STEPS_PER_ROW = 0.05
 
 export class TransactionPartition {
@@ -64,7 +67,7 @@ export class TransactionPartition {
   readonly #queue: TransitionQueue
   /** The prepared transactions that this node is completing, by transactional id. */
   readonly #rounds = new Map<string, MarkerRound>()
-  /** When the newest connection that added partitions to each Ongoing transaction was accepted. Only the leader knows. */
+  /** For each Ongoing transaction, when the newest connection that added partitions was accepted. Kept only on the leader. */
   readonly #connectedAtMs = new Map<string, number>()
 
   constructor(options: TransactionPartitionOptions) {
@@ -150,7 +153,7 @@ export class TransactionPartition {
     })
   }
 
-  /** `connectedAtMs`: when the client's connection was accepted, if the client asks itself. */
+  /** `connectedAtMs` is when the client's connection was accepted. It is absent if a partition's leader sent the request. */
   add(id: string, request: AddPartitions, connectedAtMs?: number): Promise<TransitionResult> {
     const partitionsMax = this.#options.configs()['chronik.transaction.partitions.max']
     return this.#queue.submit(id, (current, { nowMs }) => {
@@ -189,14 +192,14 @@ export class TransactionPartition {
   }
 
   /**
-   * NONE: this shard holds the transaction. INVALID_PRODUCER_EPOCH: it does not, and holds a later one of the producer.
-   * TRANSACTIONAL_ID_NOT_FOUND: it does not. The caller has confirmed the shard.
+   * Returns NONE if this partition holds the transaction, INVALID_PRODUCER_EPOCH if it holds only a later one of that producer, and
+   * TRANSACTIONAL_ID_NOT_FOUND otherwise. The caller must have called `confirm`.
    */
   inquire(open: ProducerInPartition): ErrorCode {
     return verdictOn(this.#table.unfinishedOf(open.producerId)?.metadata, open)
   }
 
-  /** For an operator. As `inquire`, but NONE says that the abort is decided, and INVALID_TXN_STATE that a commit is. */
+  /** An operator's abort. Returns like `inquire`, except that NONE means the abort is decided, and INVALID_TXN_STATE that a commit is. */
   async abort(open: ProducerInPartition): Promise<ErrorCode> {
     const row = this.#table.unfinishedOf(open.producerId)
     if (row === undefined) return ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
@@ -206,7 +209,7 @@ export class TransactionPartition {
       if (current.state === 'PrepareCommit') return respondWith(ErrorCode.INVALID_TXN_STATE)
       if (current.state === 'PrepareAbort') return respondWith(ErrorCode.NONE)
       if (current.producerEpoch === open.producerEpoch) return decideForcedAbort(current, true, context)
-      // The request names a later epoch. Any verdict of "not held" would allow a direct marker.
+      // The request names a later epoch. Don't return a "not held" verdict, which would allow a direct abort marker.
       return respondWith(ErrorCode.INVALID_TXN_STATE)
     })
     if (wrote === true) this.#options.metrics.forcedAborts.operator.add()
@@ -228,7 +231,7 @@ export class TransactionPartition {
 
   #serve(): void {
     const { configs } = this.#options
-    // Every partition gets its marker again, also one that has it: that fences the previous coordinator there.
+    // Resend every marker, even to partitions that have it, because that fences the previous coordinator there.
     for (const row of this.#table.unfinished()) {
       if (isPrepared(row.metadata)) void this.#complete(row)
     }
@@ -268,7 +271,7 @@ export class TransactionPartition {
     await markers.send(round)
     if (!round.isCurrent()) return
     metrics.markerSeconds.observe((env.clock.monotonicMs() - startedMs) / 1000)
-    // Applying the Complete record ends the round. It goes first, so that a waiting join shares its write.
+    // Applying the Complete record ends the round. It jumps the queue, so that a waiting join shares its write.
     for (let attempt = 0; round.isCurrent(); attempt++) {
       await this.#queue.submit(
         transactionalId,
@@ -279,7 +282,7 @@ export class TransactionPartition {
     }
   }
 
-  /** `visit` returns a promise where it began a write, which takes a whole step. */
+  /** Scans rows periodically. `visit` returns a promise if it started a write, which counts as a whole `Turns` step. */
   #scanEvery(
     intervalMs: () => number,
     rows: () => Iterable<TransactionRow>,
@@ -288,7 +291,7 @@ export class TransactionPartition {
     const epoch = this.#shard.serving
     const scan = async (): Promise<void> => {
       const turns = new Turns(this.#options.env.timers)
-      // A copy, because a row that is rewritten moves to the end of its map.
+      // Iterate over a copy, because a rewritten row moves to the end of its map.
       for (const row of Array.from(rows())) {
         await turns.take(visit(row) === undefined ? STEPS_PER_ROW : 1)
         if (this.#shard.serving !== epoch) return
@@ -326,7 +329,10 @@ export class TransactionPartition {
     )
   }
 
-  /** The monotonic clock bounds the age from below, so a start time from a clock that ran ahead can't keep a transaction open. */
+  /**
+   * Returns a function for a transaction's age. The monotonic clock gives a lower bound, so a start time in the future can't keep it
+   * open.
+   */
   #ageReader(): (row: TransactionRow) => number {
     const { clock } = this.#options.env
     const [nowMs, monotonicMs] = [clock.nowMs(), clock.monotonicMs()]

@@ -6,7 +6,7 @@ import { decodeTransactionRecord, encodeTransactionRecord, type TransactionRecor
 
 const hex = (...parts: string[]): Buffer => Buffer.from(parts.join('').replaceAll(' ', ''), 'hex')
 
-/** As feature level 8 writes them. These bytes never change. */
+/** The encoding as of feature level 8. These bytes must never change. */
 const KEY = hex('0000 0001 74')
 const VALUE = hex(
   '0001 0000000000000007 7fff 0000ea60 02',
@@ -34,7 +34,7 @@ const RECORD: TransactionRecord = {
   },
 }
 
-test('the records of level 8 are read and written byte for byte', () => {
+test('the record formats of feature level 8 are unchanged', () => {
   assert.deepEqual(decodeTransactionRecord({ key: KEY, value: VALUE }), RECORD)
   const { key, value } = encodeTransactionRecord(RECORD)
   assert.deepEqual([Buffer.from(key!), Buffer.from(value!)], [KEY, VALUE])

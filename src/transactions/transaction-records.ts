@@ -8,7 +8,7 @@ import { NO_TOPIC_IDS, STORED_TRANSACTION_STATES, type TransactionMetadata } fro
 
 export interface TransactionRecord {
   readonly transactionalId: string
-  /** Null: the id has expired. */
+  /** Null for a tombstone, which means that the id has expired. */
   readonly metadata: TransactionMetadata | null
 }
 
@@ -19,7 +19,7 @@ interface KeyAndValue {
 
 const KEY_TYPE = 0
 const VALUE_VERSION = 1
-/** The key holds the id behind an int16 length. */
+/** The record key stores the id with an int16 length prefix. */
 const ID_BYTES_MAX = 32_767
 
 export function isValidTransactionalId(id: string): boolean {
@@ -50,7 +50,7 @@ export function encodeTransactionRecord(record: TransactionRecord): KeyAndValue 
   return { key, value }
 }
 
-/** Undefined for a record of another type. Throws ProtocolError. */
+/** Returns undefined for a record of another type. Throws ProtocolError on a malformed record. */
 export function decodeTransactionRecord(record: KeyAndValue): TransactionRecord | undefined {
   if (record.key === null || peekVersion(record.key) !== KEY_TYPE) return undefined
   const { transactionalId } = decodeVersioned(transactionLogKey, record.key).value

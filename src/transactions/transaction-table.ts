@@ -7,7 +7,7 @@ import type { TransactionRecord } from './transaction-records.ts'
 export interface TransactionRow {
   readonly transactionalId: string
   readonly metadata: TransactionMetadata
-  /** Of the record that holds `metadata`. */
+  /** The offset of the record that holds `metadata`. */
   readonly offset: number
   /** When this replica first saw the unfinished transaction, by its monotonic clock. */
   readonly seenAtMs: number
@@ -15,7 +15,7 @@ export interface TransactionRow {
 
 const ID_CHARACTERS_PER_UNIT = 256
 
-/** What an id counts against `chronik.transactional.ids.max`. */
+/** How much an id counts against `chronik.transactional.ids.max`. Long ids count more than once. */
 export const weightOfId = (id: string): number => Math.ceil(id.length / ID_CHARACTERS_PER_UNIT)
 
 export class TransactionTable {
@@ -38,7 +38,7 @@ export class TransactionTable {
     return this.#weight
   }
 
-  /** Of the last record that was applied. */
+  /** The offset of the last applied record. */
   get lastOffset(): number {
     return this.#lastOffset
   }
@@ -63,7 +63,7 @@ export class TransactionTable {
   apply(record: TransactionRecord, offset: number): TransactionRow | undefined {
     const { metadata } = record
     const before = this.#rows.get(record.transactionalId)
-    // The map keeps the string that it has as a key, so the row shares that one.
+    // Reuse the string that is already the map's key, so that the id is in memory only once.
     const { transactionalId } = before ?? record
     this.#lastOffset = offset
     if (before !== undefined) {
@@ -74,7 +74,7 @@ export class TransactionTable {
       this.#rows.delete(transactionalId)
       return undefined
     }
-    // A replica that catches up on a compacted log may not see the records between two transactions.
+    // Compare start times, because a replica that catches up on a compacted log may miss the records between two transactions.
     const continues =
       before !== undefined && isUnfinished(before.metadata) && before.metadata.startMs === metadata.startMs
     const seenAtMs = continues ? before.seenAtMs : this.#clock.monotonicMs()

@@ -1,6 +1,6 @@
-// Serializes the transitions of each transactional id. The table changes only on commit, so an id has at most one write in flight;
-// otherwise a timeout and an EndTxn could both decide its transaction. The commands that arrive meanwhile are decided one after the other
-// when that write is applied, and share the next one.
+// Serializes the transitions of each transactional id. The table changes only on commit, so an id may have only one write in flight;
+// otherwise a timeout and an EndTxn could both decide its transaction. Commands that arrive meanwhile are decided in order once that
+// write is applied, and share the next write.
 
 import { getOrInsert } from '../base/get-or-insert.ts'
 import type { Clock } from '../env/env.ts'
@@ -14,13 +14,13 @@ import type { TransactionRecord } from './transaction-records.ts'
 import type { TransactionTable } from './transaction-table.ts'
 import type { Transition, TransitionContext } from './transitions.ts'
 
-/** May be called several times. The last call counts. */
+/** Decides a command's transition. It may be called several times, and only the last result is used. */
 export type DecideTransition = (current: TransactionMetadata | undefined, context: TransitionContext) => Transition
 
 export interface TransitionResult {
   readonly errorCode: ErrorCode
   readonly producer?: ProducerIdAndEpoch | undefined
-  /** Of the id's latest record, where the result was confirmed. */
+  /** The position of the id's latest record. Present only if the result was committed or confirmed. */
   readonly position?: CoordinatorPosition
   /** Whether the command's own record was committed. */
   readonly wrote?: boolean
@@ -31,7 +31,7 @@ export interface TransitionQueueOptions {
   readonly log: Pick<ReplicatedLog, 'readBarrier'>
   readonly shard: CoordinatorPartition<TransactionRecord>
   readonly table: TransactionTable
-  /** Undefined: none is available at the moment. */
+  /** Resolves to undefined if no producer id is available right now. */
   readonly nextProducerId: () => Promise<number | undefined>
 }
 
@@ -47,7 +47,7 @@ interface Decided {
   readonly transition: Extract<Transition, { kind: 'respond' }>
 }
 
-/** Exists while an id has commands waiting or a write in flight. */
+/** The queue of one transactional id. It exists while the id has commands waiting or a write in flight. */
 interface Lane {
   waiting: Command[]
   /** The offset of the last record appended for the id. The lane is blocked until the table has applied it. */
@@ -69,8 +69,8 @@ export class TransitionQueue {
   }
 
   /**
-   * Resolves once the transition is committed, or, if it writes nothing, once the leadership is confirmed (law R9). An unknown outcome is
-   * a retriable error. `first`: ahead of the commands that wait.
+   * Resolves once the transition is committed or, if it writes nothing, once leadership is confirmed (law R9). An unknown outcome is
+   * a retriable error. With `first`, the command goes ahead of those already waiting.
    */
   async submit(id: string, decide: DecideTransition, first = false): Promise<TransitionResult> {
     let freshProducerId: number | undefined
@@ -82,7 +82,7 @@ export class TransitionQueue {
     }
   }
 
-  /** This node has stopped being the coordinator. */
+  /** Fails all waiting commands, because this node is no longer the coordinator. */
   resign(): void {
     for (const { waiting } of this.#lanes.values()) {
       for (const { resolve } of waiting) resolve({ errorCode: ErrorCode.NOT_COORDINATOR })
@@ -105,7 +105,7 @@ export class TransitionQueue {
       else lane.waiting.push(command)
       this.#sweepLater()
       if (lane.isScheduled) return
-      // In a microtask, so that the commands of one RPC share a write.
+      // Run in a microtask, so that the commands of one RPC share a write.
       lane.isScheduled = true
       void Promise.resolve().then(() => {
         lane.isScheduled = false
@@ -124,7 +124,7 @@ export class TransitionQueue {
       const write = shard.append(records)
       const offset = write.baseOffset + records.length - 1
       void write.settled.then((error) => respond(decided, error, { coordinatorEpoch, offset }))
-      // After a refused append the sweep runs the lane again.
+      // If the append was rejected, the next sweep runs the lane again.
       if (!write.accepted) return
       lane.writtenOffset = offset
       void write.ended.then(() => this.#run(id, lane))
@@ -140,7 +140,7 @@ export class TransitionQueue {
     })
   }
 
-  /** Leaves in the lane only the commands that wait for a transaction to complete. */
+  /** Decides the lane's commands. Only those that wait for a transaction to complete stay in the lane. */
   #decide(id: string, lane: Lane): { records: TransactionRecord[]; decided: Decided[] } {
     const nowMs = this.#options.clock.nowMs()
     const records: TransactionRecord[] = []
@@ -188,7 +188,7 @@ export class TransitionQueue {
   }
 }
 
-/** `error`: of the write or the read barrier that the decisions depend on. */
+/** Resolves the decided commands. `error` is the outcome of the write or read barrier that they depend on. */
 function respond(decided: readonly Decided[], error: ErrorCode, position: CoordinatorPosition): void {
   for (const { command, transition } of decided) {
     const { errorCode, producer, next } = transition

@@ -38,7 +38,7 @@ class Machine {
   timeOut = () => this.#step((context) => decideForcedAbort(this.current!, false, context))
   complete = () => this.#step(() => decideComplete(this.current!, 1))
 
-  /** The producer that goes on, `wait`, or the error. */
+  /** Returns the producer id and epoch to continue with, `wait`, or the error name. */
   #step(decide: (context: TransitionContext) => Transition): string {
     let step = decide({ nowMs: 1, freshProducerId: undefined })
     if (step.kind === 'needs-producer-id') step = decide({ nowMs: 1, freshProducerId: ++this.#producerIds })
@@ -62,7 +62,7 @@ function ongoingAt(epoch: number): Machine {
   return machine
 }
 
-test('version 1 keeps the epoch, and repeats only the result that was decided', () => {
+test('version 1 keeps the epoch, and accepts a retry only for the decided outcome', () => {
   const m = ongoingAt(0)
   assert.deepEqual([m.verify(p(1, 0)), m.verify(p(1, 0), 'b')], ['NONE', 'TRANSACTION_ABORTABLE'])
   assert.equal(m.end(p(1, 0), 'commit', 0), '1/0')
@@ -97,7 +97,7 @@ test("a new producer aborts the open transaction, and the zombie never gets its 
   assert.deepEqual([m.init(), m.end(p(1, 2), 'abort', 2)], ['1/3', 'PRODUCER_FENCED'])
 })
 
-test('a producer that timed out cannot commit, and can go on', () => {
+test('a producer that timed out cannot commit, but can continue', () => {
   const m = ongoingAt(0)
   const commits = () => [m.end(p(1, 0), 'commit', 2), m.end(p(1, 0), 'commit', 0)]
   m.timeOut()
@@ -127,7 +127,7 @@ test('exhausted epochs rotate the producer id, after markers with the old one', 
   assert.deepEqual([bumped.init(p(1, MAX)), bumped.init(p(1, MAX))], ['2/0', '2/0'])
 })
 
-test('a commit after the timeout is fenced also where the abort rotated the producer id', () => {
+test('a commit after the timeout is fenced even if the abort rotated the producer id', () => {
   const m = ongoingAt(MAX)
   m.timeOut()
   assert.deepEqual([m.end(p(1, MAX), 'commit', 2), m.end(p(2, 0), 'abort', 2)], ['PRODUCER_FENCED', 'wait'])
@@ -146,7 +146,7 @@ test("EndTxn of version 2 follows Kafka's decision table", () => {
     m.complete()
     m.init(p(1, 0))
   }
-  // An abort with the previous and the current epoch, then a commit with each.
+  // The columns: abort with the previous epoch, abort with the current epoch, then commit with each.
   const table = [
     [empty, [FENCED, '1/2', FENCED, INVALID]],
     [after('abort'), ['1/1', '1/2', FENCED, INVALID]],

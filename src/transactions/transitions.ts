@@ -13,7 +13,7 @@ import {
 } from './partition-set.ts'
 import { isPrepared, NO_TOPIC_IDS, type ProducerIdAndEpoch, type TransactionMetadata } from './transaction-metadata.ts'
 
-/** The last epoch that a producer gets. The one above it, the largest int16, is left for the markers that fence this one. */
+/** The highest epoch that a producer gets. The next one, the largest int16, is reserved for the markers that fence it. */
 export const PRODUCER_EPOCH_MAX = 32_766
 
 export interface TransitionContext {
@@ -22,12 +22,12 @@ export interface TransitionContext {
   readonly freshProducerId: number | undefined
 }
 
-/** `next` is written before anything else happens; null is a tombstone. */
+/** The outcome of a decision. `next`, if present, is written first; null writes a tombstone. */
 export type Transition =
   | {
       readonly kind: 'respond'
       readonly errorCode: ErrorCode
-      /** What the producer continues with. */
+      /** The producer id and epoch that the client continues with. */
       readonly producer?: ProducerIdAndEpoch
       readonly next?: TransactionMetadata | null
     }
@@ -52,7 +52,10 @@ const write = (next: TransactionMetadata): Transition => ({
 
 export interface InitTransactions {
   readonly timeoutMs: number
-  /** What a running producer has, if it asks for a new epoch (KIP-360). Undefined: a new producer, which fences all others. */
+  /**
+   * The id and epoch of a running producer that asks for an epoch bump (KIP-360). Undefined for a new producer, which fences all
+   * others.
+   */
   readonly expected: ProducerIdAndEpoch | undefined
 }
 
@@ -101,12 +104,12 @@ export function decideInit(
 
 export interface AddPartitions extends ProducerIdAndEpoch {
   readonly partitions: PartitionSet
-  /** Of their topics. */
+  /** The ids of the partitions' topics. */
   readonly topicIds: readonly string[]
   readonly clientVersion: 0 | 2
 }
 
-/** POLICY_VIOLATION: the transaction would have more than `partitionsMax` partitions. */
+/** Responds with POLICY_VIOLATION if the transaction would have more than `partitionsMax` partitions. */
 export function decideAdd(
   current: Current,
   request: AddPartitions,
@@ -141,13 +144,13 @@ export interface ProducerInPartition extends ProducerIdAndEpoch {
 }
 
 export interface VerifyPartition extends ProducerInPartition {
-  /** As the partition's leader knows it. Absent where no batch depends on the answer. */
+  /** The topic id according to the partition's leader. Absent if no batch depends on the result. */
   readonly topicId?: string
 }
 
 /**
- * Never waits: a batch that arrives while its transaction ends must not slip into the next one. Writes only if the partition was added
- * under another topic id, because its topic was recreated.
+ * Verifies that the partition is in the transaction. Never waits, because a batch that arrives while its transaction ends must not
+ * slip into the next one. Writes only if the topic was recreated after the partition was added, to record the new topic id.
  */
 export function decideVerify(current: Current, request: VerifyPartition, partitionsMax: number): Transition {
   if (current === undefined || !isCurrent(current, request)) return notCurrent(current, request)
@@ -177,7 +180,7 @@ export function decideEnd(current: Current, request: EndTransaction, context: Tr
     const isOvertaken = committed && clientVersion === 2
     return respondWith(isOvertaken ? ErrorCode.PRODUCER_FENCED : ErrorCode.INVALID_TXN_STATE)
   }
-  // Only the producer that goes on waits for the markers, which an offline partition may delay for long.
+  // Only the continuing producer waits for the markers, which an offline partition may delay for a long time.
   if (isPrepared(current)) {
     return isCurrent(continuingProducer(current), request) ? WAIT : notCurrent(current, request)
   }
@@ -194,8 +197,8 @@ export function decideEnd(current: Current, request: EndTransaction, context: Tr
 }
 
 /**
- * Aborts an Ongoing transaction without its producer. After a timeout the producer may take the raised epoch and go on (`fences`
- * false); after an operator's abort it may not.
+ * Aborts an Ongoing transaction without a request from its producer. After a timeout (`fences` false) the producer may continue with
+ * the bumped epoch. After an operator's abort it may not.
  */
 export function decideForcedAbort(
   current: TransactionMetadata,
@@ -207,7 +210,7 @@ export function decideForcedAbort(
   return next === undefined ? NEEDS_PRODUCER_ID : write(next)
 }
 
-/** All markers of the prepared transaction are committed. */
+/** Completes a prepared transaction, once all of its markers are committed. */
 export function decideComplete(current: TransactionMetadata, nowMs: number): Transition {
   assert(isPrepared(current), 'only a decided transaction can be completed')
   const rotates = current.nextProducerId !== -1
@@ -223,7 +226,7 @@ export function decideComplete(current: TransactionMetadata, nowMs: number): Tra
   })
 }
 
-/** Whether the coordinator will write a marker for what the producer has open in the partition. */
+/** Whether the coordinator will write a marker for the producer's open transaction in this partition. */
 export function holdsTransaction(current: TransactionMetadata, open: ProducerInPartition): boolean {
   if (current.producerId !== open.producerId) return false
   if (!hasPartition(current.partitions, open.topic, open.partition)) return false
@@ -231,14 +234,14 @@ export function holdsTransaction(current: TransactionMetadata, open: ProducerInP
   return isPrepared(current) || open.producerEpoch >= current.producerEpoch
 }
 
-/** The transaction's own array if it has them all. */
+/** Adds topic ids to the transaction's. Returns the same array if none is new. */
 function withTopicIds({ topicIds }: TransactionMetadata, more: readonly string[]): readonly string[] {
   const all = new Set([...topicIds, ...more])
   all.delete(ZERO_UUID)
   return all.size === topicIds.length ? topicIds : [...all]
 }
 
-/** Undefined: the epochs are exhausted, and there is no fresh producer id. */
+/** Moves to a Prepare state with a bumped epoch. Returns undefined if the epochs are exhausted and there is no fresh producer id. */
 function prepareWithBump(
   current: TransactionMetadata,
   state: 'PrepareCommit' | 'PrepareAbort',
@@ -259,12 +262,12 @@ function prepareWithBump(
   }
 }
 
-/** Whether the request is about the transaction that was decided last. */
+/** Whether the request is a retry for the most recently decided transaction. */
 function isRepeatedEnd(current: TransactionMetadata, request: EndTransaction): boolean {
   if (current.state === 'Empty' || current.state === 'Ongoing') return false
   if (request.clientVersion === 2) return isPredecessor(current, request)
   if (current.clientVersion !== 2) return isCurrent(current, request)
-  // Flink repeats a commit after a restart, perhaps in version 1. After an abort such a producer could not learn its new epoch.
+  // Flink repeats a commit after a restart, possibly in version 1. An abort is excluded, because such a producer can't learn its new epoch.
   return isCommitted(current) && isPredecessor(current, request)
 }
 

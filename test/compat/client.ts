@@ -1,5 +1,5 @@
-// One client library as the runner sees it: a process that answers requests line by line (clients/host.py tells the
-// protocol), kept for the whole run. kcat, which is a command and not a library, has an adapter of its own (kcat.ts).
+// Adapts a client library for the runner: a long-lived process that serves a line-based protocol (see clients/host.py). kcat is a
+// command rather than a library, so it has its own adapter (kcat.ts).
 
 import { createInterface } from 'node:readline'
 import { Program, userEnvironment } from '../../harness/program.ts'
@@ -32,13 +32,13 @@ export interface MemberStatus {
 
 export interface Client {
   readonly name: string
-  /** The number of records acknowledged. */
+  /** Returns the number of acknowledged records. */
   produce(job: ProduceJob): Promise<number>
   /** Reads `counts[p]` records from the start of partition p. */
   consume(topic: string, counts: readonly number[]): Promise<PartitionDigest[]>
   join(member: string, topic: string, group: string): Promise<void>
   status(member: string): Promise<MemberStatus>
-  /** Commits what was received; returns the committed offsets of its partitions, where the client can tell. */
+  /** Commits the received records. Returns the committed offsets of the member's partitions, if the client exposes them. */
   commit(member: string): Promise<Readonly<Record<string, number>>>
   leave(member: string): Promise<void>
   close(): Promise<void>
@@ -57,7 +57,7 @@ export class HostClient implements Client {
 
   constructor(name: string, command: string, args: readonly string[]) {
     this.name = name
-    // Java's tools write only what the locale can say.
+    // Java's tools can print non-ASCII text only in a UTF-8 locale.
     this.program = new Program(command, args, { env: userEnvironment({ LC_ALL: 'C.UTF-8' }) })
     createInterface({ input: this.program.child.stdout! }).on('line', (line) => this.take(line))
     void this.program.ended.then(({ code, signal }) => this.fail(this.program.failure(`ended with ${code ?? signal}`)))

@@ -1,5 +1,4 @@
-// The web console as a person uses it, for tests: where to go, what is written there, what to press. Beside it, the admin API that
-// the same node answers, to compare with.
+// A page object for web console tests: navigates, reads and clicks like a user. It also calls the same node's admin API for comparison.
 
 import type { Browser, Page } from 'playwright-core'
 import { openPage } from '../../harness/browser.ts'
@@ -30,7 +29,7 @@ export class ConsolePage {
     return new ConsolePage(page, origin, complaints)
   }
 
-  /** By the address alone, as a bookmark would. */
+  /** Navigates directly by URL, as a bookmark would. */
   async go(place: string): Promise<void> {
     await this.page.goto(`${this.origin}/#/${place}`)
   }
@@ -46,7 +45,7 @@ export class ConsolePage {
     return (text === '' ? undefined : JSON.parse(text)) as T
   }
 
-  /** Waits until it is there. */
+  /** Waits until the text is visible. */
   async shows(text: string | RegExp): Promise<void> {
     await this.page.getByText(text).first().waitFor()
   }
@@ -55,19 +54,19 @@ export class ConsolePage {
     await this.page.getByRole('button', { name }).first().click()
   }
 
-  /** While a dialog is open, only its fields count. */
+  /** Fills the field with this label. While a dialog is open, only its fields are considered. */
   async fill(label: string, value: string): Promise<void> {
     const fields = this.page.locator(':is(dialog, body:not(:has(dialog))) :is(input, textarea)')
     await this.page.getByLabel(label).and(fields).first().fill(value)
   }
 
-  /** The cells of a table, line by line. */
+  /** Returns the text of a table's cells, row by row. */
   async rows(table: string): Promise<string[][]> {
     const lines = this.page.getByRole('table', { name: table, exact: true }).locator('tbody tr')
     return (await lines.allInnerTexts()).map((line) => line.split('\t').map((cell) => cell.replaceAll('\n', '')))
   }
 
-  /** What the page says becomes what the API says, within some seconds: either may lag a moment. */
+  /** Waits until the page shows the same value as the API, because either may lag briefly. */
   async same(what: string, seen: () => Promise<unknown>, wanted: () => Promise<unknown>): Promise<void> {
     let last: unknown[] = []
     const describe = () => `${what}: the page has ${show(last[0])}, the API ${show(last[1])}`
@@ -78,7 +77,7 @@ export class ConsolePage {
     await waitFor(describe, SAME_MS_MAX, isSame, 100)
   }
 
-  /** What the page complained of since the last time, but for what was to be expected. */
+  /** Returns the page errors since the previous call, except those that match `expected`. */
   complaints(expected?: RegExp): string[] {
     return this.#complaints.splice(0).filter((text) => expected?.test(text) !== true)
   }

@@ -1,5 +1,5 @@
-// kcat as a client of the suites. It reads and prints text, so records travel between delimiters that the data does not
-// contain, and come back with their lengths in front.
+// The kcat client of the compatibility suites. kcat works with text, so input records are separated by delimiters that do not occur
+// in the data, and output records are length-prefixed.
 
 import { createInterface } from 'node:readline'
 import { Program } from '../../harness/program.ts'
@@ -82,7 +82,7 @@ export class KcatClient implements Client {
     return { assigned, received }
   }
 
-  /** kcat commits by itself, every 200 ms. */
+  /** Only waits, because kcat auto-commits every 200 ms. */
   async commit(): Promise<Record<string, number>> {
     await sleep(600)
     return {}

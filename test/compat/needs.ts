@@ -1,4 +1,4 @@
-// What a suite may need: the foreign programs that the harness installs, and the suites' own compiled clients.
+// The dependencies of the suites: third-party programs that the harness installs, and the suites' own compiled clients.
 
 import path from 'node:path'
 import { goProgram, javaClasses } from '../../harness/install/compile.ts'
@@ -10,7 +10,7 @@ export const javaClients = javaClasses('classes', path.join(import.meta.dirname,
 export const goClients = goProgram('go', path.join(import.meta.dirname, 'clients/go'))
 export const s3Server = goProgram('s3-server', path.join(import.meta.dirname, 's3-server'))
 
-/** Returns why the need can't be met, or undefined. */
+/** Installs or builds a dependency. Returns undefined on success, or the reason for the failure. */
 export async function provideForSuite(need: SuiteNeed): Promise<string | undefined> {
   if (need === 'go') return whyFailed(goClients.build())
   if (need === 's3-server') return whyFailed(s3Server.build())

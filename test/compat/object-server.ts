@@ -1,5 +1,4 @@
-// A real S3 server as a process: versitygw and rclone keep each object as a file in the directory of its bucket, so that tests see
-// what is there.
+// Runs a real S3 server as a process. versitygw and rclone store each object as a file in the bucket's directory, which tests can inspect.
 
 import { connect } from 'node:net'
 import { mkdirSync, readdirSync } from 'node:fs'
@@ -14,10 +13,10 @@ export const SECRET_KEY = 'only-on-this-machine'
 export interface ObjectServerOptions {
   /** Default: versitygw. */
   readonly kind?: ServerKind
-  /** Kept between starts. */
+  /** The data directory, which survives restarts. */
   readonly directory: string
   readonly port: number
-  /** Further flags. */
+  /** Additional command-line flags. */
   readonly settings?: readonly string[]
 }
 
@@ -29,7 +28,7 @@ export class ObjectServer {
     this.#options = options
   }
 
-  /** Resolves when it answers. */
+  /** Starts the server and waits until it accepts connections. */
   async start(): Promise<void> {
     const { kind = 'versitygw', directory, port, settings = [] } = this.#options
     mkdirSync(this.#buckets, { recursive: true })
@@ -37,7 +36,7 @@ export class ObjectServer {
     if (!(await isFree(port))) throw new Error(`port ${port} is in use by another program`)
 
     const [program, ...args] = serverCommands[kind]({ directory, port, accessKey: ACCESS_KEY, secretKey: SECRET_KEY })
-    // Nothing of this machine's own environment; and nobody looks for keys of a cloud.
+    // Do not inherit this machine's environment, and disable the lookup of cloud credentials.
     const env = { HOME: directory, ACCESS_KEY, SECRET_KEY, AWS_EC2_METADATA_DISABLED: 'true' }
     const logFile = path.join(directory, 'server.out')
     this.#program = new Program(program, [...args, ...settings], { cwd: directory, env, logFile })
@@ -53,13 +52,13 @@ export class ObjectServer {
     mkdirSync(path.join(this.#buckets, bucket))
   }
 
-  /** The names of the objects in a bucket, in their order. */
+  /** Returns the sorted names of the objects in a bucket. */
   objectsIn(bucket: string): readonly string[] {
     const root = path.join(this.#buckets, bucket)
     return readdirSync(root, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile())
       .map((entry) => path.relative(root, path.join(entry.parentPath, entry.name)))
-      .filter((name) => !name.startsWith('.')) // what is being uploaded
+      .filter((name) => !name.startsWith('.')) // uploads in progress
       .toSorted()
   }
 

@@ -1,5 +1,5 @@
-// The real input: every stanza of Debian's package index, keyed by package name, as the clients' input file. Where there is
-// no `apt-cache`, or a shorter run is asked for, the first stanzas of what there is.
+// Real-world test input: every stanza of Debian's package index, keyed by package name and written as the clients' input file. A
+// shorter run uses only the first stanzas.
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -47,7 +47,7 @@ function length(part: Buffer): Buffer {
   return out
 }
 
-/** What a reader must find when record i went to partition i modulo `partitions`. */
+/** Returns the digests that a consumer must compute if record i went to partition i modulo `partitions`. */
 export function expectedDigests(input: Input, partitions: number): PartitionDigest[] {
   const digests = Array.from({ length: partitions }, () => new Digest())
   for (let i = 0; i < input.count; i++) digests[i % partitions]?.add(input.keys[i], input.values[i])

@@ -1,4 +1,4 @@
-// A real Prometheus as a process, and what the suite asks of it over its HTTP API.
+// Runs a real Prometheus as a process, and queries its HTTP API.
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -11,7 +11,7 @@ export interface Sample {
 
 export interface AlertRule {
   readonly name: string
-  /** As Prometheus has understood it. */
+  /** The rule's expression as Prometheus parsed it. */
   readonly query: string
   readonly health: string
   readonly lastError?: string
@@ -33,7 +33,7 @@ export interface PrometheusOptions {
   readonly directory: string
   readonly port: number
   readonly job: string
-  /** host:port of each. */
+  /** The scrape targets, as host:port. */
   readonly targets: readonly string[]
   readonly ruleFile: string
 }
@@ -46,12 +46,12 @@ export class Prometheus {
     this.#options = options
   }
 
-  /** Scrapes and evaluates every second. Resolves when it answers. */
+  /** Starts Prometheus with one-second scrape and evaluation intervals, and waits until it responds. */
   async start(): Promise<void> {
     const { directory, port, job, targets, ruleFile } = this.#options
     mkdirSync(directory, { recursive: true })
     const config = path.join(directory, 'prometheus.yml')
-    // JSON is YAML.
+    // JSON is valid YAML.
     writeFileSync(
       config,
       JSON.stringify({
@@ -73,7 +73,7 @@ export class Prometheus {
     await this.#program?.kill()
   }
 
-  /** The answer to an instant query; fails with what Prometheus says where it is not valid. */
+  /** Runs an instant query. Throws Prometheus's error message if the query is invalid. */
   async query(expr: string): Promise<readonly Sample[]> {
     const { result } = await this.#ask<{ readonly result: readonly Sample[] }>('query', { query: expr })
     return result
@@ -106,7 +106,7 @@ export class Prometheus {
     try {
       return (await fetch(`${this.#url}/-/ready`)).ok
     } catch {
-      return false // it does not listen yet
+      return false // not listening yet
     }
   }
 

@@ -1,8 +1,8 @@
-// `npm run compat [suite…]`: unmodified Kafka clients and Kafka's own tools against a running server.
-//   --server chronik|kafka   what to start (Kafka shows that an expectation is Kafka's)
+// `npm run compat [suite…]`: runs unmodified Kafka clients and Kafka's own tools against a server.
+//   --server chronik|kafka   the server to start (kafka confirms that the expectations match Kafka's behaviour)
 //   --records N              at most N stanzas of the package index in the main job
 //   --only PATTERN           only tests whose name matches
-//   --directory D, --port P  where the server's data go, and its port; other servers of the suites take the next ones
+//   --directory D, --port P  the server's data directory and port; other servers of the suites use the following ports
 //   --list                   print the names of the suites
 // The last line is `N passed, N failed`; the exit code is 0 only without failures. With CI=true a skip is a failure.
 
@@ -47,7 +47,7 @@ class Tally {
     console.log(`FAILED  ${line}\n${why.replace(/^/gm, '        ')}`)
   }
 
-  /** A thing that can't be had on this machine. */
+  /** Reports something that is unavailable on this machine. In CI this counts as a failure. */
   skip(line: string): void {
     if (process.env['CI'] === 'true') this.fail(line, 'skipped, which CI does not allow')
     else console.log(`skipped ${line}`)
@@ -91,7 +91,7 @@ async function main(): Promise<number> {
   return tally.failed === 0 ? 0 : 1
 }
 
-/** Installs what the chosen suites need; returns what can't be had. */
+/** Installs the dependencies of the chosen suites, and returns those that are unavailable. */
 async function install(chosen: readonly Suite[], tally: Tally): Promise<Set<SuiteNeed>> {
   const wanted = new Set(chosen.flatMap((suite) => suite.needs))
   if ([groupsSuite, packagesSuite, compactionSuite].some((suite) => chosen.includes(suite)))
@@ -149,14 +149,14 @@ async function runTest(line: string, test: Test, context: Context, tally: Tally)
   }
 }
 
-/** The message, and of the stack only where in our own files it was. */
+/** Returns the error's message and its first stack frame inside a suite. */
 function text(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
   const at = error.stack?.split('\n').find((line) => line.includes('/suites/'))
   return at === undefined ? error.message : `${error.message}\n${at.trim()}`
 }
 
-// kafkajs computes a negative delay now and then, which Node remarks upon.
+// kafkajs occasionally sets a negative timeout, which makes Node warn.
 process.removeAllListeners('warning')
 process.exitCode = await main()
 process.exit()

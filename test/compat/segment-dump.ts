@@ -1,11 +1,11 @@
-// What Kafka's DumpLogSegments says of segment files and of their indexes.
+// Checks segment files and their indexes with Kafka's DumpLogSegments.
 
 import { readdirSync } from 'node:fs'
 import path from 'node:path'
 import type { JavaClient } from './client.ts'
 import { check } from './clients/host.ts'
 
-/** The offsets of all records in a directory; fails where the tool finds anything wrong with them or with an index. */
+/** Returns the offsets of all records in a directory. Throws if the tool reports a problem with a segment or an index. */
 export async function dumpedOffsets(java: JavaClient, directory: string): Promise<number[]> {
   const names = readdirSync(directory).sort()
   const logs = names.filter((name) => name.endsWith('.log'))
@@ -27,7 +27,7 @@ export async function dumpedOffsets(java: JavaClient, directory: string): Promis
 }
 
 function checkComplaints(said: string): void {
-  // Kafka 4.3 counts the first record of every segment but the first as following offset -1; that is no complaint.
+  // Ignore a false positive: Kafka 4.3 reports the first record of each later segment as following offset -1.
   const lines = said.split('\n').filter((line) => !line.startsWith('|') && !/^ +-1 is followed by/.test(line))
   const complaint = /(is followed by|mismatch|corrupt|out of order|error|larger than)[^\n]*/i.exec(lines.join('\n'))
   check(complaint === null, `DumpLogSegments complains: ${complaint?.[0] ?? ''}`)

@@ -1,4 +1,4 @@
-// What a suite of client tests is made of, and what it is given to work with.
+// The types of a compatibility suite, and the context that its tests run in.
 
 import kafkajs from 'kafkajs'
 import type { ITopicConfig } from 'kafkajs'
@@ -15,7 +15,7 @@ export interface Test {
   readonly name: string
   /** Default 60 s. */
   readonly timeoutMs?: number
-  /** API keys without which the test makes no sense; it is reported as not offered when the server doesn't list one. */
+  /** The API keys that the test requires. If the server does not list one, the test is reported as not offered. */
   readonly apis?: readonly number[]
   run(): Promise<void>
 }
@@ -36,7 +36,7 @@ export const clientNames: readonly ClientName[] = [
   'java',
 ]
 
-/** What must be on the machine for a client; the npm packages always are. */
+/** The programs that must be installed for each client. The npm clients need none. */
 export const clientNeeds: Readonly<Record<ClientName, readonly SuiteNeed[]>> = {
   kcat: ['kcat'],
   confluent: ['confluent'],
@@ -48,15 +48,15 @@ export const clientNeeds: Readonly<Record<ClientName, readonly SuiteNeed[]>> = {
 
 export interface ContextOptions {
   readonly records: number
-  /** The first of those for servers of the suites' own; undefined: any. */
+  /** The first port for servers that suites start themselves. If undefined, any free ports are used. */
   readonly portBase: number | undefined
 }
 
-/** One run: the server, the clients that were started so far, a place for files. */
+/** The shared state of a run: the server, the clients started so far, and a working directory. */
 export class Context {
   readonly server: Server
   readonly directory: string
-  /** Which of the clients can be had on this machine. */
+  /** The clients that are available on this machine. */
   readonly available: readonly ClientName[]
   readonly options: ContextOptions
   private readonly clients = new Map<ClientName, Client>()
@@ -74,13 +74,13 @@ export class Context {
     this.stamp = (Date.now() % 1e8).toString(36)
   }
 
-  /** A name that no other test uses. */
+  /** Returns a unique topic name. */
   topic(name: string): string {
     this.topics++
     return `${name}-${this.stamp}-${this.topics}`
   }
 
-  /** The first of some ports for a server of a suite's own. */
+  /** Reserves `count` consecutive ports for a suite's own server, and returns the first. */
   async freePorts(count: number): Promise<number> {
     const { portBase } = this.options
     if (portBase === undefined) return freePorts(count)
@@ -88,7 +88,7 @@ export class Context {
     return portBase + this.portsTaken - count
   }
 
-  /** For what a suite has started by itself. */
+  /** Registers a cleanup that runs when the current suite ends. */
   afterSuite(close: () => Promise<unknown>): void {
     this.atSuiteEnd.push(close)
   }
@@ -124,7 +124,7 @@ export class Context {
     return this.client(name) as HostClient
   }
 
-  /** Creates topics with kafkajs, which needs nothing from outside, for tests that are not about creating them. */
+  /** Creates topics as test setup. It uses kafkajs, which needs no installation. */
   async createTopics(...topics: ITopicConfig[]): Promise<void> {
     await this.withAdmin(async (admin) => {
       await admin.createTopics({ topics, waitForLeaders: false })
@@ -164,7 +164,7 @@ export class Context {
     return new Kafka({ clientId: 'compat-runner', brokers: [this.server.bootstrap], logLevel: logLevel.NOTHING })
   }
 
-  /** For what a suite started for itself. */
+  /** Registers a cleanup that runs when the context is closed. */
   atEnd(ending: () => Promise<void>): void {
     this.endings.push(ending)
   }
@@ -176,7 +176,7 @@ export class Context {
   }
 }
 
-/** The caller closes it. */
+/** Starts a client, which the caller must close. */
 export function startClient(name: ClientName, bootstrap: string): Client {
   const program = (file: string): string => path.join(import.meta.dirname, 'clients', file)
   switch (name) {

@@ -1,4 +1,4 @@
-// A topic whose old records are in a bucket and on no disk: three nodes, a real S3 server, and what clients have written.
+// A fixture of three nodes, a real S3 server, and a topic whose oldest records exist only in tiered storage.
 
 import { existsSync, mkdirSync, readdirSync } from 'node:fs'
 import path from 'node:path'
@@ -15,7 +15,7 @@ import { type ClientName, type Context, startClient } from './suite.ts'
 const PARTITIONS = 2
 const BUCKET = 'records'
 const RECORDS = 20_000
-/** The first records have gone from every disk. */
+/** How long to wait until the oldest records have been deleted from every local disk. */
 const MOVED_MS_MAX = 90_000
 
 const TOPIC_CONFIGS = [
@@ -30,7 +30,7 @@ export class TieredTopic {
   readonly objects: ObjectServer
   readonly #context: Context
   readonly #clients = new Map<ClientName, Client>()
-  /** What readers must find. */
+  /** The digests that consumers must compute. */
   expected: readonly PartitionDigest[] = []
 
   static async start(context: Context): Promise<TieredTopic> {
@@ -61,7 +61,7 @@ export class TieredTopic {
         `chronik.s3.access.key.id=${ACCESS_KEY}`,
         `chronik.s3.secret.access.key=${SECRET_KEY}`,
         'log.retention.check.interval.ms=1000',
-        // Each reader asks the bucket.
+        // Disable the cache, so that every consumer reads from the object store.
         'chronik.object.cache.bytes=0',
       ].flatMap((setting) => ['--set', setting]),
     })
@@ -89,7 +89,7 @@ export class TieredTopic {
     )
   }
 
-  /** The first offset of each partition's files on a node. */
+  /** Returns each partition's local log start offset on a node, according to its files. */
   #firstOnDisk(node: number): readonly number[] {
     return Array.from({ length: PARTITIONS }, (_, partition) => {
       const directory = findDirectory(this.cluster.dataOf(node), `${this.topic}-${partition}`, 4)
@@ -112,7 +112,7 @@ export class TieredTopic {
     return this.client('kcat') as KcatClient
   }
 
-  /** One of Kafka's own tools; fails unless it ends well. */
+  /** Runs one of Kafka's own tools and returns its output. Throws if it fails. */
   async tool(name: string, args: readonly string[]): Promise<string> {
     const at = ['--bootstrap-server', this.cluster.bootstrap()]
     const { status, out, err } = await this.#context.java.tool(`org.apache.kafka.tools.${name}`, [...at, ...args])
@@ -120,7 +120,7 @@ export class TieredTopic {
     return out
   }
 
-  /** The files of objects that are there, whose names end so. */
+  /** Returns the paths of the bucket's topic objects whose names end with `ending`. */
   filesOf(ending: string): readonly string[] {
     return this.objects
       .objectsIn(BUCKET)

@@ -21,10 +21,10 @@ export class Charts {
     this.#plane = plane
   }
 
-  /** Those of the Prometheus operator and of cert-manager. */
+  /** Installs the CRDs of the Prometheus operator and cert-manager. */
   async addTypes(): Promise<void> {
     const types = typeFiles.map((file) => {
-      // Some stand there as templates of their own charts.
+      // Some CRD files are Helm templates, so drop their template lines.
       const lines = readFileSync(file, 'utf8').split('\n')
       return lines.filter((line) => !line.includes('{{')).join('\n')
     })
@@ -46,33 +46,33 @@ export class Charts {
     return run('helm', args, { env: this.environmentOf(version) })
   }
 
-  /** In which `helm` is this one. */
+  /** Returns an environment in which `helm` is the given version. */
   environmentOf(version: HelmVersion): Readonly<Record<string, string>> {
     const { environment } = this.#plane
     const first = version === 'Helm 3' ? `${path.dirname(helm3)}:` : ''
     return { ...environment, PATH: `${first}${environment['PATH'] ?? ''}` }
   }
 
-  /** As `helm`; throws with what it says where it fails. */
+  /** Like `helm`, but throws with Helm's error output on failure. */
   async helmOk(args: readonly string[], version?: HelmVersion): Promise<string> {
     const { code, stdout, stderr } = await this.helm(args, version)
     if (code !== 0) throw new Error(`helm ${args.join(' ')}: ${stderr}`)
     return stdout.toString()
   }
 
-  /** The options that give a command these values. */
+  /** Returns the Helm arguments that pass these values. */
   given(values: object): readonly string[] {
     return ['-f', this.fileOf(values)]
   }
 
-  /** JSON, which is YAML as well. */
+  /** Writes `content` to a new file as JSON, which is valid YAML, and returns the path. */
   fileOf(content: object): string {
     const file = path.join(this.#plane.directory, `content-${this.#files++}.yaml`)
     writeFileSync(file, JSON.stringify(content))
     return file
   }
 
-  /** The objects as the API server would keep them; it refuses unknown fields and wrong types. */
+  /** Returns the objects after a server-side dry run, which rejects unknown fields and wrong types. */
   async understood(manifests: string): Promise<Rendered> {
     const args = ['apply', '-n', 'shop', '--dry-run=server', '--validate=strict', '-o', 'json']
     const answer = JSON.parse(await this.kubectl([...args, '-f', '-'], manifests)) as

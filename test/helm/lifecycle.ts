@@ -1,4 +1,4 @@
-// What an installed cluster keeps, and which changes are refused.
+// Tests what an installed release preserves, and which changes it rejects.
 
 import assert from 'node:assert/strict'
 import { run } from '../../src/chaos/processes/process.ts'
@@ -62,7 +62,7 @@ class Lifecycle {
     for (const secret of ['secrets', 'authority']) await this.#losesAndBrings(secret)
   }
 
-  /** By the command that the refusal names. */
+  /** Deletes a secret, and restores it with the command that the chart's error suggests. */
   async #losesAndBrings(part: string): Promise<void> {
     const name = `${this.#name}-${part}`
     const kept = await this.#release.get(`secret/${name}`, '{.data}')

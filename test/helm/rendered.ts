@@ -1,4 +1,4 @@
-// What the chart made of some values, as Kubernetes understood it, and what a node would make of that.
+// The chart's rendered objects as the API server accepted them, and the start options that a node would derive from them.
 
 import assert from 'node:assert/strict'
 import { gather } from '../../src/cli/options/gather.ts'
@@ -49,7 +49,7 @@ interface Pod {
 export interface KubeObject {
   readonly kind: string
   readonly metadata: Metadata
-  /** Most have one. */
+  /** Absent for some kinds of object, despite the type. */
   readonly spec: Readonly<Record<string, unknown>>
   readonly data?: Readonly<Record<string, string>>
 }
@@ -61,7 +61,7 @@ interface PodTemplate {
 
 export class Rendered {
   readonly #objects: readonly KubeObject[]
-  /** The config file of each pod, by its number. */
+  /** The config file of each pod, by ordinal. */
   readonly #files: ReadonlyMap<number, unknown>
 
   private constructor(objects: readonly KubeObject[], files: ReadonlyMap<number, unknown>) {
@@ -97,7 +97,7 @@ export class Rendered {
     return this.one('StatefulSet').template.spec
   }
 
-  /** With what node `index` starts: its arguments and variables, read by the node's own code, which refuses what is wrong. */
+  /** Parses the arguments and environment of pod `index` with the node's own option parser, which throws if they are invalid. */
   startOf(index: number): StartOptions {
     const [container] = this.pod.containers
     assert.ok(container !== undefined)
@@ -147,11 +147,11 @@ export class Rendered {
   }
 }
 
-/** Empty where the object has no pods. */
+/** Returns the object's pod template, or an empty one if it has none. */
 const templateOf = (object: KubeObject | undefined): PodTemplate =>
   (object?.spec?.['template'] ?? { metadata: {}, spec: { containers: [] } }) as unknown as PodTemplate
 
-/** As a kubelet does it: `$$` stands for one `$`, and what is unknown stays. */
+/** Expands `$(NAME)` like a kubelet: `$$` escapes `$`, and unknown variables are left as they are. */
 const expanded = (text: string, environment: Readonly<Record<string, string>>): string =>
   text.replaceAll(/\$\$|\$\(([^)]+)\)/g, (all, name?: string) =>
     name === undefined ? '$' : (environment[name] ?? all),

@@ -1,4 +1,4 @@
-// What the chart makes of values, without installing anything.
+// Tests how the chart renders values, without installing anything.
 
 import assert from 'node:assert/strict'
 import { runOk } from '../../src/chaos/processes/process.ts'
@@ -25,7 +25,7 @@ export function renderingTests(charts: Charts): readonly ChartTest[] {
       run: async () => {
         const manifests = await charts.helmOk(render(values))
         check(await charts.understood(manifests))
-        // The two write lines of their own around the objects.
+        // Helm 3 and Helm 4 differ in the lines that they print around the objects.
         const others = await charts.helmOk(render(values), 'Helm 3')
         assert.equal(bare(others), bare(manifests), 'Helm 3 makes the same of it')
       },

@@ -1,10 +1,10 @@
-// The Helm chart against a real API server of Kubernetes, in a world of its own (test/kubernetes/plane), with Helm 4 and Helm 3: what it
-// makes of many sets of values, which it refuses, and that an installed cluster keeps what must stay.
+// Tests the Helm chart with Helm 4 and Helm 3 against a real Kubernetes API server in isolated namespaces (test/kubernetes/plane):
+// how it renders many sets of values, which it rejects, and what an installed release preserves.
 //
 //   node test/helm/run.ts [--only PATTERN]
 //
-// It needs Linux, root, conda-forge by micromamba, and Go's module proxy. The last line is `N passed, N failed`; the exit code is 0 only
-// without failures. A machine that lacks something gets the reason and the exit code 77.
+// Needs Linux, root, micromamba with conda-forge, and Go's module proxy. The last line is `N passed, N failed`; the exit code is 0
+// only without failures. If a requirement is missing, it prints the reason and exits with 77.
 
 import { commandLine } from '../../harness/command-line.ts'
 import { whyMissing } from '../../harness/released/checkout.ts'

@@ -13,7 +13,7 @@ export const perPod = (nodes: number, hosts = ['a', 'b', 'c', 'd', 'e']) => ({
   spread: { zones: 'required' },
 })
 
-/** Undefined: the pod joins. */
+/** Returns the pod's node id if it is a founding member, or undefined if it joins later. */
 function founderIdOf(rendered: Rendered, pod: number): number | undefined {
   const { nodeId, cluster } = rendered.startOf(pod)
   assert.ok(cluster?.join !== undefined && nodeId === undefined)

@@ -1,4 +1,4 @@
-// What the tests of the chart need beside the control plane: Helm 3, which most people have, and the types of others' objects.
+// Installs what the chart tests need besides the control plane: the widely used Helm 3, and third-party CRDs.
 
 import { existsSync } from 'node:fs'
 import path from 'node:path'
@@ -10,7 +10,7 @@ const cache = cachePath('helm')
 const helm3Directory = path.join(cache, 'helm-3.15')
 export const helm3 = path.join(helm3Directory, 'bin/helm')
 
-/** Each module, and where in it the definitions of its types lie. */
+/** Each Go module, with the paths of its CRD files. */
 const modules: readonly (readonly [module: string, files: readonly string[]])[] = [
   [
     'github.com/cert-manager/cert-manager@v1.17.0',
@@ -24,12 +24,12 @@ const modules: readonly (readonly [module: string, files: readonly string[]])[] 
   ],
 ]
 const moduleCache = path.join(cache, 'modules')
-/** Custom resource definitions, as kubectl takes them. */
+/** The paths of the CRD files, for kubectl. */
 export const typeFiles: readonly string[] = modules.flatMap(([module, files]) =>
   files.map((file) => path.join(moduleCache, module, file)),
 )
 
-/** Returns undefined when everything is there, else why it can't be. */
+/** Installs the tools. Returns undefined on success, or the reason for the failure. */
 export async function installTools(): Promise<string | undefined> {
   return (
     (await provide('prometheus')) ??

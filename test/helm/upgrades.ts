@@ -1,4 +1,4 @@
-// From the latest release's chart to today's and back. No pod runs here; the upgrade scenarios in test/kubernetes do it with running nodes.
+// Upgrades from the latest release's chart to the current one, and back. No pod runs here; test/kubernetes covers running nodes.
 
 import assert from 'node:assert/strict'
 import { LATEST_RELEASE } from '../../harness/released/releases.ts'

@@ -1,4 +1,4 @@
-// Sets of values that people give the chart, and what must become of each.
+// Sets of chart values, each with its expected rendering or error.
 
 import assert from 'node:assert/strict'
 import type { Rendered } from './rendered.ts'
@@ -11,7 +11,7 @@ export interface Accepted {
 
 export interface Refused {
   readonly values: object
-  /** What the message must say. Helm 3 and Helm 4 say it in words of their own, and both name the value. */
+  /** The expected error. Helm 3 and Helm 4 word it differently, but both name the value. */
   readonly why: RegExp
 }
 
@@ -277,7 +277,7 @@ export const accepted: readonly Accepted[] = [
       assert.equal(command, run)
       assert.ok(options.includes('--store=s3://elsewhere/prefix'))
       const names = container?.env.map(({ name }) => name) ?? []
-      // The nodes have no store, and would refuse S3 settings.
+      // The nodes have no object store, and would reject S3 settings.
       assert.equal(rendered.startOf(0).config['chronik.s3.region'], undefined)
       assert.ok(names.includes('CHRONIK_S3_REGION') && names.includes('CHRONIK_COMMAND_CONFIG'))
     },
@@ -349,7 +349,7 @@ export const accepted: readonly Accepted[] = [
 
 export const refused: readonly Refused[] = [
   { values: { replicas: 3 }, why: /replicas/ },
-  // What somebody leaves empty loses its default: the cluster would be open.
+  // A null value removes the default, which would leave the cluster unsecured.
   { values: { access: null }, why: /access/ },
   { values: { access: 'closed' }, why: /access.*secured/ },
   { values: { storage: { size: '20 GB' } }, why: /storage.size/ },

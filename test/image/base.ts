@@ -1,5 +1,4 @@
-// The image that the Dockerfile begins with, where no registry of images is in reach: the same release of Debian, Node and npm, from
-// Debian's packages and npm's.
+// Builds the Dockerfile's base image without an image registry: the same Debian, Node and npm versions, from Debian and npm packages.
 
 import { createHash } from 'node:crypto'
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
@@ -11,20 +10,20 @@ import { buildah, cacheDirectory, inContainer } from './buildah.ts'
 const RELEASE = 'trixie'
 const NPM = 'npm@11'
 const PACKAGES = 'base-files,coreutils,dash,libstdc++6'
-/** The packages are only unpacked, which takes a tenth of the time: so nobody notes down which they are. */
+/** Writes dpkg's status file, which is missing because the packages are only unpacked (ten times faster than installing). */
 const NOTE_PACKAGES =
   'for package in "$1"/var/cache/apt/archives/*.deb; do dpkg-deb --field "$package"; echo; done > "$1/var/lib/dpkg/status"'
-/** Where Debian has the certificates that programs trust; a machine behind a proxy has that one's there too. */
+/** Debian's CA bundle. Behind a proxy, it includes the proxy's certificate. */
 const CERTIFICATES = '/etc/ssl/certs/ca-certificates.crt'
 
-/** Installs what builds an image. Returns why that is impossible, or undefined. */
+/** Installs the image build tools. Returns undefined on success, or the reason for the failure. */
 export async function provideImageTools(): Promise<string | undefined> {
   return (await provideTool('buildah')) ?? provideTool('mmdebstrap')
 }
 
-/** Its name, for the build argument BASE. */
+/** Builds the base image if needed, and returns its name for the build argument BASE. */
 export async function baseImage(): Promise<string> {
-  // Another of these files makes another image.
+  // The tag is a hash of this file and the Node version, so a change to either rebuilds the image.
   const hash = createHash('sha256').update(readFileSync(import.meta.filename))
   const tag = hash.update(process.version).digest('hex').slice(0, 12)
   const name = `localhost/base:${tag}`
@@ -51,7 +50,7 @@ export async function baseImage(): Promise<string> {
   return name
 }
 
-/** A Debian for this processor or another, as far as the image needs it. None of its programs has run. */
+/** Unpacks a minimal Debian for this or another CPU architecture, without running any of its programs. */
 export async function unpackSystem(directory: string, architecture?: string): Promise<void> {
   rmSync(directory, { recursive: true, force: true })
   mkdirSync(path.dirname(directory), { recursive: true })
@@ -60,7 +59,7 @@ export async function unpackSystem(directory: string, architecture?: string): Pr
   await runOk('mmdebstrap', ['--variant=extract', ...options, RELEASE, directory], { timeoutMs: 240_000 })
 }
 
-/** Returns why it can't be installed, or undefined. */
+/** Installs a tool from Debian if it is missing. Returns undefined on success, or the reason for the failure. */
 export function provideTool(name: string, debianPackage = name): Promise<string | undefined> {
   return orInstall(() => works(name, ['--version']), [debianPackage])
 }

@@ -1,4 +1,4 @@
-// Buildah, which builds images without a service: for the Dockerfile as it is, on machines where no container can be started.
+// Runs Buildah, which needs no daemon, to build the unmodified Dockerfile on machines that can't start containers.
 
 import path from 'node:path'
 import { cachePath } from '../../harness/paths.ts'
@@ -8,14 +8,14 @@ export const cacheDirectory = cachePath('image')
 
 const BUILD_MS_MAX = 600_000
 
-/** Runs it with a storage of our own; gives what it prints. */
+/** Runs buildah with a private storage directory, and returns its output. */
 export async function buildah(...args: readonly string[]): Promise<string> {
   const places = ['--root', path.join(cacheDirectory, 'storage'), '--runroot', path.join(cacheDirectory, 'run')]
   const all = [...places, '--storage-driver', 'vfs', ...args]
   return (await runOk('buildah', all, { timeoutMs: BUILD_MS_MAX })).stdout.toString().trim()
 }
 
-/** Calls `use` with a container of this image, which goes afterwards. */
+/** Calls `use` with a temporary container of this image. */
 export async function inContainer<T>(image: string, use: (container: string) => Promise<T>): Promise<T> {
   const container = await buildah('from', image)
   try {

@@ -1,4 +1,4 @@
-// What ops/image/compose.yaml says, as Docker's own program reads it.
+// Parses ops/image/compose.yaml with Docker Compose.
 
 import path from 'node:path'
 import { installFromConda } from '../../harness/install/provide.ts'
@@ -16,12 +16,12 @@ export interface Service {
   readonly healthcheck?: { readonly test: readonly [kind: string, ...command: string[]] }
 }
 
-/** Returns why it can't be installed, or undefined. */
+/** Installs Docker Compose. Returns undefined on success, or the reason for the failure. */
 export function provideCompose(): Promise<string | undefined> {
   return installFromConda(directory, ['docker-compose'])
 }
 
-/** The services by their names. Fails where the file is wrong. */
+/** Returns the services by name. Throws if the file is invalid. */
 export async function composeServices(): Promise<Readonly<Record<string, Service>>> {
   const args = ['--file', file, 'config', '--format', 'json']
   const { stdout } = await runOk(path.join(directory, 'bin', 'docker-compose'), args)

@@ -1,5 +1,5 @@
-// Runs programs of the image as a container engine does: as the first process of their own namespaces, on a root that nobody can
-// write to, with a network that others reach from outside. It needs no engine, but the world that run.ts makes.
+// A minimal container engine: runs the image's programs as PID 1 in their own namespaces, with a read-only root and a bridged
+// network. It needs the namespaces that run.ts creates.
 
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -8,8 +8,8 @@ import { run, type Finished } from '../../src/chaos/processes/process.ts'
 import type { ImageRoot } from './root.ts'
 
 /**
- * What an engine prepares before the program takes the place of this script. The bridge that they share is in the network of
- * the world's first process.
+ * The script that sets up a container and then execs its program. The shared bridge is in the network namespace of the test
+ * environment's PID 1.
  */
 const PREPARE = `
 set -eu
@@ -40,17 +40,17 @@ mount -o remount,ro "$root"
 exec env -i "$@"`
 
 export interface ContainerOptions {
-  /** Other containers find it by this name. */
+  /** The host name by which other containers reach this one. */
   readonly name?: string
   readonly environment?: Readonly<Record<string, string>>
-  /** Directories of the host, by the place where the container has them. */
+  /** Host directories, keyed by their mount path in the container. */
   readonly volumes?: Readonly<Record<string, string>>
-  /** Whether /tmp can be written to; `--read-only` alone takes that away. */
+  /** Whether /tmp is writable, which it is not with plain `--read-only`. */
   readonly temporary?: boolean
-  /** As `--user`: the ids of user and group. */
+  /** `uid:gid`, as for `--user`. */
   readonly user?: string
   readonly entrypoint?: readonly string[]
-  /** Take the place of the image's command. */
+  /** Replaces the image's command. */
   readonly args?: readonly string[]
 }
 
@@ -60,7 +60,7 @@ export class ContainerEngine {
   readonly #hosts: string
   #last = 1
 
-  /** `directory`: for what the engine itself keeps. */
+  /** `directory` holds the engine's own state. */
   constructor(image: ImageRoot, directory: string) {
     this.#image = image
     this.#directory = directory
@@ -68,7 +68,7 @@ export class ContainerEngine {
     writeFileSync(this.#hosts, '127.0.0.1 localhost\n')
   }
 
-  /** As `docker run --read-only`. */
+  /** Starts a container, like `docker run --read-only`. */
   start(options: ContainerOptions = {}): Container {
     const { directory, config } = this.#image
     const number = ++this.#last
@@ -117,14 +117,14 @@ export class Container {
     this.ended = program.ended.then(({ code }) => code ?? -1)
   }
 
-  /** As `docker kill --signal`: to the first process alone, unless it has ended. Resolves to the exit code. */
+  /** Signals only the container's PID 1 if it still runs, like `docker kill --signal`. Resolves to the exit code. */
   signal(name: NodeJS.Signals): Promise<number> {
     const first = this.#firstProcess()
     if (first !== undefined) signalProcess(first, name)
     return this.ended
   }
 
-  /** As `docker exec`. */
+  /** Runs a command in the container, like `docker exec`. */
   execute(...command: readonly string[]): Promise<Finished> {
     const { enter, environment } = this.#inside
     const args = [`--target=${this.#firstProcess()}`, ...enter, ...command]
@@ -137,7 +137,7 @@ export class Container {
   }
 }
 
-/** By the name of a process in /proc; undefined where it is none, or gone. */
+/** Returns the parent pid of a /proc entry, or undefined if the entry is not a process or has exited. */
 function parentOf(name: string): number | undefined {
   try {
     return Number(/^PPid:\t(\d+)$/m.exec(readFileSync(`/proc/${name}/status`, 'utf8'))?.[1])

@@ -1,4 +1,4 @@
-// The image for the kind of processor that this machine does not have. Its programs run in an emulator.
+// Builds the image's root for the other CPU architecture (arm64 or amd64), whose programs run under QEMU.
 
 import { existsSync, renameSync, rmSync } from 'node:fs'
 import path from 'node:path'
@@ -12,16 +12,16 @@ const [architecture, emulator] =
 
 export interface EmulatedRoot {
   readonly directory: string
-  /** The program that runs those of the directory, with its arguments before theirs. */
+  /** The emulator command to put before a program of this root. */
   readonly emulator: readonly [program: string, ...args: string[]]
 }
 
-/** Returns why it can't be installed, or undefined. */
+/** Installs QEMU. Returns undefined on success, or the reason for the failure. */
 export function provideEmulator(): Promise<string | undefined> {
   return provideTool(emulator, 'qemu-user-static')
 }
 
-/** Makes what the Dockerfile would, unless it is there. */
+/** Builds the equivalent of the Dockerfile's root file system, unless it is cached. */
 export async function emulatedRoot(): Promise<EmulatedRoot> {
   const directory = path.join(cacheDirectory, `root-${fingerprint()}-${architecture}`)
   if (!existsSync(directory)) {

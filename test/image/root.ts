@@ -8,19 +8,19 @@ import { baseImage } from './base.ts'
 import { buildah, cacheDirectory, inContainer } from './buildah.ts'
 import { checkout, dockerfile, fingerprint, forgetOthers } from './source.ts'
 
-/** What the image says of the programs that run in it. */
+/** The image's runtime configuration. */
 export interface ImageConfig {
   readonly entrypoint: readonly string[]
   readonly command: readonly string[]
   readonly environment: Readonly<Record<string, string>>
-  /** Ids of user and group, as `65534:65534`. */
+  /** `uid:gid`, such as `65534:65534`. */
   readonly user: string
   readonly workingDirectory: string
   readonly volumes: readonly string[]
 }
 
 export interface ImageRoot {
-  /** Others use it too: nobody writes to it. */
+  /** The root directory. It is shared, so it must not be modified. */
   readonly directory: string
   readonly config: ImageConfig
 }
@@ -53,7 +53,7 @@ async function buildImage(): Promise<string> {
     ...['--isolation', 'chroot', '--build-arg', `BASE=${base}`],
     ...['--file', path.join(checkout, dockerfile), '--tag', image, checkout],
   )
-  // It leaves the containers of its stages behind, each with all files.
+  // Buildah leaves behind a full container for each build stage.
   await buildah('rm', '--all')
   return image
 }

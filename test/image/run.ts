@@ -1,5 +1,5 @@
-// `npm run image`: builds the container image from its Dockerfile and runs it, where no container engine can be had. Needs Linux, root
-// and Debian's packages; a machine without them gets the reason and the exit code 77.
+// `npm run image`: builds the container image from its Dockerfile and tests it, without a container engine. Needs Linux, root and
+// Debian's packages; otherwise it prints the reason and exits with 77.
 
 import { spawn } from 'node:child_process'
 import path from 'node:path'
@@ -10,8 +10,8 @@ import { provideCompose } from './compose.ts'
 import { emulatedRoot, provideEmulator } from './emulated.ts'
 import { imageRoot } from './root.ts'
 
-// What the tests start has a network, mounts and processes of its own. It reaches nobody outside, and the system takes everything back
-// when the first process ends. That is a shell, since somebody has to bury the processes that lose their parent.
+// The tests run in their own network, mount and PID namespaces, so they can't reach the outside and the kernel cleans up when PID 1
+// exits. PID 1 is a shell, because it must reap orphaned processes.
 const WORLD = ['--net', '--mount', '--pid', '--mount-proc', '--fork', '--kill-child']
 const FIRST = `
 ip link set lo up

@@ -1,4 +1,4 @@
-// What the image is built from, and what is kept of builds.
+// The image's build inputs, and the cache of its builds.
 
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
@@ -8,7 +8,7 @@ import { cacheDirectory } from './buildah.ts'
 export const checkout = path.resolve(import.meta.dirname, '../..')
 export const dockerfile = path.join('ops', 'image', 'Dockerfile')
 
-/** Of everything that the build reads, and how it is built. */
+/** Returns a hash of all the build's input files and scripts. */
 export function fingerprint(): string {
   const lines = readFileSync(path.join(checkout, '.dockerignore'), 'utf8').split('\n')
   const after = (start: string): string[] =>
@@ -31,7 +31,7 @@ function filesOf(name: string): string[] {
     .sort()
 }
 
-/** Each takes more than 100 MB. */
+/** Deletes all other cached image roots, because each takes more than 100 MB. */
 export function forgetOthers(name: string): void {
   for (const other of readdirSync(cacheDirectory)) {
     if (!other.startsWith('root-') || other.startsWith(name)) continue

@@ -1,4 +1,4 @@
-// What holds for the image. run.ts starts this in a network of its own, where all ports are free.
+// Tests of the container image. run.ts runs this file in its own network namespace, where all ports are free.
 
 import assert from 'node:assert/strict'
 import { chownSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
@@ -15,7 +15,7 @@ import { composeServices, type Service } from './compose.ts'
 import { emulatedRoot } from './emulated.ts'
 import { imageRoot } from './root.ts'
 
-// kafkajs computes a negative delay now and then, which Node remarks upon.
+// kafkajs occasionally sets a negative timeout, which makes Node warn.
 process.removeAllListeners('warning')
 
 const MB = 1_000_000
@@ -30,7 +30,7 @@ after(() => {
   rmSync(directory, { recursive: true })
 })
 
-/** A new volume has the owner of the directory in the image. */
+/** Creates a volume. As in Docker, its default owner is that of the directory in the image. */
 function newVolume(name: string, owner = NOBODY): string {
   const volume = path.join(directory, name)
   mkdirSync(volume)
@@ -48,7 +48,7 @@ function sizeOf(file: string): number {
   return readdirSync(file).reduce((sum, name) => sum + sizeOf(path.join(file, name)), 0)
 }
 
-/** As `-p`: a listener on the host that passes on to the container. */
+/** Forwards a host port to the container, like `docker run -p`. */
 async function publish(
   published: number,
   to: { readonly address: string; readonly port: number },
@@ -89,7 +89,7 @@ async function readAll(count: number, ...brokers: string[]): Promise<string[]> {
   return values
 }
 
-describe('what it holds', () => {
+describe('the image', () => {
   const files = readdirSync(image.directory, { recursive: true, encoding: 'utf8' })
 
   test('is small', () => {
@@ -112,7 +112,7 @@ describe('what it holds', () => {
     assert.ok(whole - node - libraries < 10 * MB)
   })
 
-  test('has the pages that its messages name', () => {
+  test('contains the manual pages that its messages refer to', () => {
     assert.ok(files.includes('opt/chronik/docs/operations/security.md'))
   })
 
@@ -127,25 +127,25 @@ describe('what it holds', () => {
 })
 
 describe('a container', () => {
-  test('knows its version without a home directory and temporary files', async () => {
+  test('prints its version without a home directory or a writable /tmp', async () => {
     const container = engine.start({ args: ['--version'] })
     assert.equal(await container.ended, 0)
     assert.equal(container.program.output, `${VERSION}\n`)
   })
 
-  test('says what to add where the address for clients is missing', async () => {
+  test('says what to add if the advertised address is missing', async () => {
     const container = engine.start({ volumes: volumeOf('no-address') })
     assert.equal(await container.ended, 2)
     assert.match(container.program.output, /^chronik: .* add -e CHRONIK_ADVERTISED_KAFKA=localhost:9092 .*\n$/)
   })
 
-  test('says whose the volume must be', async () => {
+  test('names the user that must own the volume', async () => {
     const container = engine.start({ environment: ADDRESS, volumes: volumeOf('of-root', 0) })
     assert.equal(await container.ended, 1)
     assert.match(container.program.output, /user 65534 may not write to \/var\/lib\/chronik\/.*\n$/)
   })
 
-  test('answers clients on the host, stops in time, and the next one has the data', async () => {
+  test('serves clients on the host, stops in time, and keeps its data for the next container', async () => {
     const volumes = volumeOf('data')
     for (const round of [1, 2]) {
       const container = engine.start({ environment: ADDRESS, volumes })
@@ -163,16 +163,16 @@ describe('a container', () => {
     }
   })
 
-  test('ends by a signal that its command does not listen to', async () => {
+  test('exits on a signal that its command does not handle', async () => {
     const container = engine.start({ args: ['cluster', 'wait'] })
-    // Until the command runs, nobody listens, and the signal has no effect.
+    // Repeat the signal, because PID 1 ignores it until the command has started.
     const timer = setInterval(() => void container.signal('SIGTERM'), 100)
     const code = await container.ended.finally(() => clearInterval(timer))
     assert.equal(code, 143, container.program.output)
   })
 })
 
-test('the services of compose.yaml are a cluster that the host reaches', async () => {
+test('the services of compose.yaml form a cluster that is reachable from the host', async () => {
   const { secret, ...services } = await composeServices()
   const volumes = new Map<string, string>()
   const start = (name: string, service: Service): Container => {
@@ -203,7 +203,7 @@ test('the services of compose.yaml are a cluster that the host reaches', async (
   for (const [node, { healthcheck }] of nodes) {
     await node.program.says(/is ready/, 30_000)
     const [, ...check] = healthcheck?.test ?? []
-    // An engine asks again, too: a node is not ready during an election.
+    // Retry as a container engine would, because a node is not ready during an election.
     await waitFor('a healthy node', 60_000, async () => (await node.execute(...check)).code === 0 || undefined)
   }
   const brokers = ['localhost:19092', 'localhost:29092', 'localhost:39092']
@@ -212,14 +212,14 @@ test('the services of compose.yaml are a cluster that the host reaches', async (
   const [first] = nodes.keys()
   const seen = await first?.execute('chronik', 'consume', 'events', '--max', '1')
   assert.match(seen?.stdout.toString() ?? '', /from the host/, seen?.stderr)
-  // All are told to stop at once, so none waits for another.
+  // All nodes are stopped at once, so none waits for another.
   const startedMs = Date.now()
   const codes = await Promise.all([...nodes.keys()].map((node) => node.signal('SIGTERM')))
   assert.deepEqual(codes, [0, 0, 0])
   console.log(`the cluster stopped after ${Date.now() - startedMs} ms`)
 })
 
-test('the image for the other kind of processor serves clients, too', async () => {
+test('the image for the other CPU architecture serves clients too', async () => {
   const { directory: root, emulator } = await emulatedRoot()
   const [command, ...args] = emulator
   args.push(path.join(root, 'usr/bin/node'), path.join(root, 'opt/chronik/dist/cli/main.js'))

@@ -1,4 +1,4 @@
-// What happens inside of a test world: a scenario is played.
+// Runs a scenario inside the test sandbox's namespaces.
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -7,10 +7,10 @@ import type { Plane } from './plane/plane.ts'
 import { startPlane } from './plane/start.ts'
 import type { Scenario } from './scenario.ts'
 
-/** Gives the exit code. */
+/** Runs the scenario and returns the exit code. */
 export async function playInside(scenario: Scenario, repeat: number): Promise<number> {
   const end = endOfWorld()
-  end.addEventListener('abort', () => process.exit(interruptedCode)) // and the kernel ends everything else
+  end.addEventListener('abort', () => process.exit(interruptedCode)) // the kernel then kills all other processes
   const startedMs = Date.now()
   const say = (line: string): void =>
     console.log(`${((Date.now() - startedMs) / 1000).toFixed(1).padStart(7)} s  ${line}`)
@@ -28,7 +28,7 @@ export async function playInside(scenario: Scenario, repeat: number): Promise<nu
   }
 }
 
-/** What the cluster knew when a scenario failed, since nobody can ask it afterwards. */
+/** Saves the cluster's objects after a failure, because the cluster is gone afterwards. */
 async function keepObjects(plane: Plane): Promise<void> {
   const kinds = 'nodes,pods,pvc,pv,services,endpointslices,events'
   const text = await plane.kubectl(['get', kinds, '-A', '-o', 'wide']).catch(String)

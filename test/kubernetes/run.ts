@@ -1,13 +1,13 @@
-// Chronik on Kubernetes: a real control plane, and machines, pods and clients in networks of their own, all on this machine.
+// Tests Chronik on Kubernetes, with a real control plane. Machines, pods and clients run in network namespaces on this host.
 //
 //   npm run kubernetes                          every scenario
 //   npm run kubernetes -- --scenario drain --repeat 20
 //   npm run kubernetes -- --list
-//   npm run kubernetes -- --shell               a cluster to try things in, with kubectl and helm; it ends with the shell
+//   npm run kubernetes -- --shell               an interactive cluster with kubectl and helm; it ends with the shell
 //
-// It needs Linux, root, and conda-forge by micromamba. --scenario may be given several times; --directory keeps logs and disks there,
-// which else stay only after a failure. The last line is `N passed, N failed`, and the exit code is 0 only without failures. A
-// machine that can't run every scenario gets the reason and the exit code 77.
+// Needs Linux, root, and micromamba with conda-forge. --scenario may be repeated. --directory keeps logs and disks there; otherwise
+// they are kept only after a failure. The last line is `N passed, N failed`, and the exit code is 0 only without failures. If this
+// host can't run every scenario, it prints the reason and exits with 77.
 
 import path from 'node:path'
 import { commandLine } from '../../harness/command-line.ts'
@@ -87,5 +87,5 @@ async function inside(): Promise<number> {
   return playInside(scenario, Number(options.repeat))
 }
 
-// Whatever a failed scenario leaves running ends with this process.
+// Exit explicitly, to end anything that a failed scenario left running.
 process.exit(await (worldDirectory() === undefined ? main() : inside()))

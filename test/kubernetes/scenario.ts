@@ -1,4 +1,4 @@
-// What `npm run kubernetes` runs: a scenario gets a cluster of its own.
+// The interface of an `npm run kubernetes` scenario. Each scenario gets its own cluster.
 
 import type { Plane } from './plane/plane.ts'
 import type { PlaneOptions } from './plane/start.ts'
@@ -9,17 +9,18 @@ export interface Scenario {
   readonly about: string
   readonly plane?: PlaneOptions
   /**
-   * Gets what the scenario needs before its world is made, since nothing can be had from inside. Says why, if it can't be had here.
+   * Installs the scenario's dependencies before the sandbox, which has no network access, is created. Returns undefined on success,
+   * or the reason for the failure.
    */
   readonly prepare?: () => Promise<string | undefined>
-  /** Throws with what is wrong. */
+  /** Runs the scenario, and throws if it fails. */
   run(stage: Stage): Promise<void>
 }
 
 export interface Stage {
   readonly plane: Plane
-  /** How many rounds are wanted of what the scenario does again and again. */
+  /** The number of rounds to run. */
   readonly repeat: number
-  /** Prints a line: a round that ended, a figure. */
+  /** Prints a line of progress or results. */
   say(line: string): void
 }

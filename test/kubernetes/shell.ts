@@ -1,4 +1,4 @@
-// A cluster with machines that run pods, and a shell in it for a person.
+// Starts a test cluster with real kubelets, and opens an interactive shell in it.
 
 import { spawn } from 'node:child_process'
 import path from 'node:path'

@@ -1,5 +1,5 @@
-// Three nodes as processes that take nothing in the clear from each other: records go through, and who knows the secret but does not
-// encrypt is refused.
+// Runs three node processes that require inter-node encryption. Records replicate, and a plaintext peer is rejected even if it knows
+// the secret.
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -25,7 +25,7 @@ after(() => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-/** What a node answers that connects in the clear and knows the secret. */
+/** Connects in plaintext with the correct secret, and returns the node's response. */
 async function answerInTheClear(port: number): Promise<DiallerStep> {
   const connection = await nodeEnv().network.connect({ host: '127.0.0.1', port })
   const handshake = new DiallerHandshake({
@@ -48,7 +48,7 @@ async function answerInTheClear(port: number): Promise<DiallerStep> {
   })
 }
 
-test('records of a cluster that encrypts', { timeout: 60_000 }, async () => {
+test('a cluster with inter-node encryption replicates records', { timeout: 60_000 }, async () => {
   const secret = join(folder, 'secret')
   writeFileSync(secret, SECRET, { mode: 0o600 })
   const ids = [0, 1, 2]

@@ -1,4 +1,4 @@
-// `chronik dev` as processes: one command runs the nodes, and whatever happens to it, no node is left behind.
+// Tests `chronik dev` with real processes: one command runs all nodes, and no node outlives it, however it ends.
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
@@ -56,7 +56,7 @@ async function assertGone(left: readonly number[]): Promise<void> {
   for (const pid of left) assert.ok(await isGone(pid), `process ${pid} is left`)
 }
 
-test('Ctrl-C stops all of it within 2 s; the data stays', { timeout: 60_000 }, async () => {
+test('Ctrl-C stops all nodes within 2 s and keeps the data', { timeout: 60_000 }, async () => {
   const dev = await startDev('kept', 3)
   const left = await pids(dev)
   assert.equal(left.length, 3)
@@ -69,7 +69,7 @@ test('Ctrl-C stops all of it within 2 s; the data stays', { timeout: 60_000 }, a
   assert.deepEqual(await again.process.stop('SIGTERM'), { code: 0, signal: null })
 })
 
-test('what was written before all were killed is there when they are back', { timeout: 120_000 }, async () => {
+test('records survive a kill and restart of all nodes', { timeout: 120_000 }, async () => {
   const dev = await startDev('killed', 3)
   const environment = { CHRONIK_BOOTSTRAP: dev.kafka, CHRONIK_CLUSTER_HTTP: dev.http }
   const run = async (args: readonly string[], input = ''): Promise<string> => {
@@ -97,12 +97,12 @@ test('what was written before all were killed is there when they are back', { ti
   await dev.process.stop()
 })
 
-test('nodes end when their supervisor is killed, and it can start again', { timeout: 60_000 }, async () => {
+test('nodes exit when their supervisor is killed, and it can start again', { timeout: 60_000 }, async () => {
   for (const paused of [false, true]) {
     const dev = await startDev(`orphans-${paused}`, 1)
     const left = await pids(dev)
     if (paused) await tell(dev, 'pause', '1')
-    // The supervisor alone, not its group.
+    // Kill only the supervisor, not its process group.
     process.kill(dev.process.pid, 'SIGKILL')
     const again = await new Program(CHRONIK, dev.process.child.spawnargs.slice(1), { group: true }).ready()
     await assertGone(left)
@@ -110,7 +110,7 @@ test('nodes end when their supervisor is killed, and it can start again', { time
   }
 })
 
-test('a secured cluster lets in whom its lines to paste make', { timeout: 60_000 }, async () => {
+test('a secured cluster accepts the user that its printed commands create', { timeout: 60_000 }, async () => {
   const paste = async (dev: Dev): Promise<string> => {
     const lines = dev.process.stdout.split('\n')
     const ours = lines.filter((line) => /^export |chronik (topic|user|produce|consume) /.test(line))
@@ -122,7 +122,7 @@ test('a secured cluster lets in whom its lines to paste make', { timeout: 60_000
   const dev = await startDev('secured', 1, ['--secure'])
   assert.equal(await paste(dev), 'hello\n')
   await dev.process.stop()
-  // It stays secured, whether one says so again or not.
+  // The cluster stays secured even if the flag is not repeated.
   const again = await startDev('secured', 1)
   const env = userEnvironment({ CHRONIK_BOOTSTRAP: again.kafka })
   const stranger = promisify(execFile)(CHRONIK, ['topic', 'list', '--timeout', '5'], { env })

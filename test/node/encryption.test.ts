@@ -1,4 +1,4 @@
-// Clients that others wrote come in over SSL, with a certificate that says who they are.
+// Third-party clients connect over TLS and authenticate with client certificates.
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -13,7 +13,7 @@ import { Chronik } from '../../src/server/chronik.ts'
 
 const TOPIC = 'sealed'
 
-test('kafkajs writes and @platformatic/kafka reads, each by its certificate', async () => {
+test('kafkajs produces and @platformatic/kafka consumes, each with its own client certificate', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'chronik-encryption-'))
   const file = (name: string, ...contents: readonly Uint8Array[]): string => {
     writeFileSync(join(directory, name), Buffer.concat(contents))

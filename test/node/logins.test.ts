@@ -1,4 +1,4 @@
-// Kafka's clients log in to a node, and are told when they can't.
+// Kafka clients authenticate to a node with SASL, and get an error if that fails.
 
 import { Admin, Producer, stringSerializers } from '@platformatic/kafka'
 import kafkajs, { type SASLOptions } from 'kafkajs'
@@ -26,7 +26,7 @@ async function start(
   return node.bootstrap
 }
 
-test('kafkajs logs in with each mechanism', async (t) => {
+test('kafkajs authenticates with each SASL mechanism', async (t) => {
   const bootstrap = await start(t)
   const admin = (mechanism: string, password: string): kafkajs.Admin => {
     const sasl = { mechanism, username: user.name, password } as SASLOptions
@@ -46,7 +46,7 @@ test('kafkajs logs in with each mechanism', async (t) => {
   }
 })
 
-test('@platformatic/kafka logs in with each mechanism', async (t) => {
+test('@platformatic/kafka authenticates with each SASL mechanism', async (t) => {
   const bootstrap = await start(t)
   const options = (mechanism: 'PLAIN' | 'SCRAM-SHA-256' | 'SCRAM-SHA-512', password: string) => ({
     clientId: 'test',
@@ -68,7 +68,7 @@ test('@platformatic/kafka logs in with each mechanism', async (t) => {
   }
 })
 
-test('both log in with a token of an identity provider', async (t) => {
+test('both clients authenticate with an OAuth token from an identity provider', async (t) => {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const published = JSON.stringify({ keys: [publicKey.export({ format: 'jwk' })] })
   const provider = createServer((_request, response) => response.end(published))

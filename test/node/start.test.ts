@@ -1,4 +1,4 @@
-// `chronik start` as a process: ready, used, stopped, killed, started again, and refused.
+// Tests `chronik start` as a process: startup, use, shutdown, kill, restart and startup errors.
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
@@ -21,7 +21,7 @@ after(() => {
 
 const run = promisify(execFile)
 
-/** HTTP is off unless asked for. */
+/** Starts a node, with HTTP disabled unless the arguments enable it. */
 const startNode = (...args: string[]) =>
   new Program(CHRONIK, ['start', ...(args.includes('--http') ? [] : ['--http', 'off']), ...args])
 
@@ -38,7 +38,7 @@ async function paste(port: number): Promise<void> {
   await run('sh', ['-c', hint.text], { cwd: ROOT, env })
 }
 
-test('the lines for Node work; what they wrote outlives a stop and a kill', { timeout: 60_000 }, async () => {
+test('the printed Node snippet works, and its records survive a stop and a kill', { timeout: 60_000 }, async () => {
   const port = await freePorts(1)
   const args = ['--data-dir', join(folder, 'data'), '--kafka', `127.0.0.1:${port}`]
   const first = await startNode(...args).ready()
@@ -59,7 +59,7 @@ test('the lines for Node work; what they wrote outlives a stop and a kill', { ti
   assert.deepEqual(await third.stop(), { code: 0, signal: null })
 })
 
-test('a port in use is named with what to do', { timeout: 20_000 }, async () => {
+test('the error for a port in use names the port and the remedy', { timeout: 20_000 }, async () => {
   const port = await freePorts(1)
   const other = createServer().listen(port, '127.0.0.1')
   const node = startNode('--data-dir', join(folder, 'port'), '--kafka', `127.0.0.1:${port}`)
@@ -81,7 +81,7 @@ test('a second node on one data directory is refused, naming the first', { timeo
   await first.stop()
 })
 
-test('health is answered over HTTP', { timeout: 20_000 }, async () => {
+test('the node serves its health over HTTP', { timeout: 20_000 }, async () => {
   const port = await freePorts(1)
   const node = await startNode(
     ...['--data-dir', join(folder, 'http'), '--kafka', `127.0.0.1:${await freePorts(1)}`],

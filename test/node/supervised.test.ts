@@ -1,4 +1,4 @@
-// A node under a supervisor, whose `systemd-notify` writes down what it is told.
+// Runs a node with a fake `systemd-notify` that records its notifications.
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -12,12 +12,12 @@ import { CHRONIK } from '../../harness/paths.ts'
 const folder = mkdtempSync(join(tmpdir(), 'chronik-supervised-'))
 after(() => {
   killAll()
-  // A notifier may outlive the node, and must not find the folder while that is removed.
+  // Rename the folder first, because a notifier may outlive the node and write into it during the removal.
   renameSync(folder, `${folder}.gone`)
   rmSync(`${folder}.gone`, { recursive: true, force: true })
 })
 
-test('a node tells when it serves, lives and stops', { timeout: 30_000 }, async () => {
+test('a node notifies its supervisor that it is ready, alive and stopping', { timeout: 30_000 }, async () => {
   const heard = join(folder, 'heard')
   writeFileSync(heard, '')
   const script = `#!/bin/sh\necho "$@" >>${heard}\n`

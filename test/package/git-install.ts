@@ -1,5 +1,5 @@
-// The package as npm makes it of a repository: it clones that, installs its tools, and has it build itself. It takes most of a
-// minute and needs the npm registry, so it is a part of `npm run verify` rather than of `npm test`.
+// Tests installing the package from git, where npm clones the repository, installs its tools and builds it. This takes most of a
+// minute and needs the npm registry, so it is part of `npm run verify` rather than `npm test`.
 
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -14,7 +14,7 @@ import { notRunnable } from '../../harness/not-runnable.ts'
 
 if (!existsSync(join(ROOT, '.git'))) process.exit(notRunnable('it needs a git clone'))
 
-test('npm installs what was committed last from git', { timeout: 600_000 }, (context) => {
+test('npm installs the latest commit from git', { timeout: 600_000 }, (context) => {
   const app = mkdtempSync(join(tmpdir(), 'chronik-git-'))
   context.after(() => rmSync(app, { recursive: true, force: true }))
   const run = (program: string, ...args: string[]): string =>

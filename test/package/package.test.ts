@@ -1,5 +1,5 @@
-// The package as others get it: packed, installed by npm into an empty directory without this repository and without a
-// registry, started from its command line, and embedded in a program.
+// Tests the package as users get it: packed, installed by npm into an empty directory without this repository or a registry, started
+// from the command line, and embedded in a program.
 
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
@@ -57,7 +57,7 @@ before(
   { timeout: 120_000 },
 )
 
-/** The runtime dependencies and theirs, where they are installed here, so that none is fetched. */
+/** Returns the local paths of all runtime dependencies, including transitive ones, so that npm downloads nothing. */
 function dependencies(): string[] {
   const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')) as {
     packages: Record<string, { dev?: boolean }>
@@ -74,7 +74,7 @@ function sizeOf(path: string): number {
   return readdirSync(path).reduce((sum, name) => sum + sizeOf(join(path, name)), 0)
 }
 
-/** The files that `chronik start` without HTTP loads, and the sources that those were made of. */
+/** Returns the files that `chronik start` loads without HTTP, and the sources that they were bundled from. */
 async function loadedByStart(): Promise<{ files: string[]; sources: string[] }> {
   const list = join(folder, 'loaded')
   const preload = join(folder, 'preload.mjs')
@@ -107,7 +107,7 @@ async function loadedByStart(): Promise<{ files: string[]; sources: string[] }> 
 
 const command = join(app, 'node_modules', '.bin', 'chronik')
 
-/** Puts a Node beside the package as npm does that of the platform, whose package has no install script. */
+/** Puts a Node binary next to the package, as npm does with the platform's Node package, which has no install script. */
 function bringNode(context: TestContext): void {
   const place = join(app, 'node_modules', 'node-here')
   mkdirSync(join(place, 'bin'), { recursive: true })
@@ -116,7 +116,7 @@ function bringNode(context: TestContext): void {
   context.after(() => rmSync(place, { recursive: true }))
 }
 
-/** Loaded first, it makes of this Node one that is too old, can't become another program, and lacks the newer names. */
+/** Returns a preload script that makes this Node look old: a lower version, no `execve`, and none of the newer exports. */
 function olderNode(): string {
   const preload = join(folder, 'older-node.mjs')
   const olderZlib = join(folder, 'older-zlib.cjs')
@@ -140,7 +140,7 @@ function olderNode(): string {
 }
 
 describe('the package', () => {
-  test('is small, and holds what it should and no tests', () => {
+  test('is small, and contains the expected files and no tests', () => {
     assert.ok(sizeOf(installed) < UNPACKED_BYTES_MAX, `${sizeOf(installed)} bytes`)
     const files = readdirSync(installed, { recursive: true, encoding: 'utf8' })
     for (const file of [
@@ -160,7 +160,7 @@ describe('the package', () => {
     assert.deepEqual(strange, [])
   })
 
-  test('brings no planted errors along', () => {
+  test('contains no planted bugs', () => {
     const parts = readdirSync(join(installed, 'dist'), { recursive: true, encoding: 'utf8' })
     const sources = parts
       .filter((file) => file.endsWith('.js'))
@@ -175,22 +175,22 @@ describe('the package', () => {
     )
   })
 
-  test('breaks a cluster and loses nothing', { timeout: 90_000 }, () => {
+  test('runs a chaos scenario without losing records', { timeout: 90_000 }, () => {
     const out = run(app, 'npx', 'chronik', 'chaos', 'leader-kill', '--seed', '1', '--json')
     const { verdict, totals } = JSON.parse(out) as Pick<ChaosReport, 'verdict' | 'totals'>
     assert.deepEqual([verdict.outcome, totals.lost], ['passed', 0])
     assert.ok(totals.acknowledged > 100)
   })
 
-  test('knows its version', () => {
+  test('prints its version', () => {
     const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { version: string }
     assert.equal(run(app, 'npx', 'chronik', '--version'), `${version}\n`)
   })
 
-  test('a start loads the server in few files, and nothing else', { timeout: 30_000 }, async () => {
+  test('startup loads only the server, in few files', { timeout: 30_000 }, async () => {
     const { files, sources } = await loadedByStart()
     const own = files.filter((file) => file.startsWith(installed))
-    // Of some 1,400 sources. What several commands share lies in small files of its own.
+    // The bundle has about 1,400 sources. Code that several commands share is in separate small files.
     assert.ok(own.length < 50, `${own.length} files of ours`)
     for (const source of ['src/cli/commands/start.ts', 'src/server/chronik.ts']) {
       assert.ok(sources.includes(source), `${source} is not among ${sources.join(' ')}`)
@@ -204,7 +204,7 @@ describe('the package', () => {
     used.forEach((name) => assert.match(name, /^@node-rs\/crc32(-.*)?$/))
   })
 
-  test('a stack trace names our functions, and our sources where maps are on', () => {
+  test('a stack trace names our functions, and our source files if source maps are enabled', () => {
     const embed = `import { Chronik } from 'chronik'; await Chronik.start({ nodeId: -1 }).catch(({ stack }) => console.log(stack))`
     const trace = (...flags: string[]): string =>
       run(app, process.execPath, ...flags, '--input-type=module', '--eval', embed)
@@ -214,7 +214,7 @@ describe('the package', () => {
     assert.match(lines[Number(line) - 1] ?? '', /new OptionsError/)
   })
 
-  test('the installed command runs with the Node beside it, whatever others there are', (context) => {
+  test('the installed command uses the Node installed next to it, regardless of other versions', (context) => {
     bringNode(context)
     const poor = join(folder, 'poor')
     mkdirSync(poor)
@@ -225,7 +225,7 @@ describe('the package', () => {
     }
   })
 
-  test('an older Node passes on signals and the exit code of the one beside it', async (context) => {
+  test('an older Node forwards signals to the newer one and returns its exit code', async (context) => {
     bringNode(context)
     const main = join(installed, 'dist', 'cli', 'main.js')
     const options = ['--kafka', '127.0.0.1:0', '--http', 'off', '--data-dir', join(folder, 'older')]
@@ -237,7 +237,7 @@ describe('the package', () => {
     assert.equal((await wrong.ended).code, 2)
   })
 
-  test('where only an older Node is, it is told which command brings a newer one', () => {
+  test('with only an older Node, the error names the command that installs a newer one', () => {
     const main = join(installed, 'dist', 'cli', 'main.js')
     const said = spawnSync(process.execPath, ['--import', olderNode(), main], { encoding: 'utf8' })
     assert.match(said.stderr, /^chronik: needs Node 24 or newer; this is v20\.0\.0 \([^;]*\); install it .*\n$/)
@@ -279,7 +279,7 @@ describe('the package', () => {
   })
 })
 
-/** Starts a node, asks it for its API versions, stops it; prints the size of the answer. It must end by itself. */
+/** A program that starts a node, sends ApiVersions, stops the node and prints the response size. It must exit on its own. */
 const embedding = `
 import { mkdtempSync, rmSync } from 'node:fs'
 import { connect } from 'node:net'

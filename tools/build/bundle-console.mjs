@@ -1,18 +1,18 @@
-// Writes the web console: one script, one stylesheet and one page, each also gzipped, with names that change with their content,
-// so that a browser may keep them for ever. Plain JavaScript, as bundle.mjs. Why: docs/decisions/0018-console.md
+// Bundles the web console into one script, one stylesheet and one page, each also gzipped. Content-hashed names let browsers cache
+// them forever. Plain JavaScript, like bundle.mjs. Why: docs/decisions/0018-console.md
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { basename, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 
-/** Where the console lies in the package, below `dist`. */
+/** The console's folder under `dist`. */
 const FOLDER = 'console'
 
-/** Packages that become part of the script; their licences go with them. */
+/** The packages that are bundled into the script. Their licences are shipped with it. */
 const packages = ['preact', 'uplot']
 
-/** Adds the folder `console` to `outDir`. False where a source can't be bundled; why has been said. */
+/** Writes the folder `console` into `outDir`. Returns false if bundling fails, after printing the errors. */
 export function bundleConsole(outDir) {
   const { buildSync } = createRequire(import.meta.url)('esbuild')
   try {
@@ -35,7 +35,7 @@ export function bundleConsole(outDir) {
     return true
   } catch (error) {
     if (error.errors === undefined) throw error
-    return false // its complaints are printed already, see `logLevel`
+    return false // esbuild has already printed the errors, see `logLevel`
   }
 }
 

@@ -1,6 +1,6 @@
-// Writes the program as few files: `src/cli/main.ts`, `src/server/chronik.ts` and the programs that `chronik chaos` writes with,
-// each with all that it imports, and one file for whatever is loaded later (a command, HTTP) or is shared. Names stay, and source
-// maps lie beside. Plain JavaScript, as tools/run.mjs, which calls it. Why: docs/decisions/0001-runtime-node.md
+// Bundles the program into few files. The entry points are `src/cli/main.ts`, `src/server/chronik.ts` and the load clients of
+// `chronik chaos`; lazily loaded code (a command, HTTP) and shared code get their own chunks. Names are preserved and source maps are
+// written. Plain JavaScript, like its caller tools/run.mjs. Why: docs/decisions/0001-runtime-node.md
 
 import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -10,15 +10,15 @@ import { withLinesOnly } from './line-maps.mjs'
 /** These packages are bundled: little of `zod` is used, and every start would load `commander` file by file. */
 const TAKEN_IN = ['commander', 'zod']
 
-/** Where the programs lie that `chronik chaos` writes and reads with. */
+/** The folder of the producer and consumer programs of `chronik chaos`. */
 const CLIENTS = 'src/chaos/clients'
 
-/** Where programs that embed a node find its types. */
+/** The type declarations for programs that embed a node. */
 const TYPES = 'server/chronik.d.ts'
 
-/** Adds to what lies in `outDir`. False where a source can't be bundled; why has been said. */
+/** Writes the bundle into `outDir`, keeping existing files. Returns false if bundling fails, after printing the errors. */
 export function bundle(outDir) {
-  // Only here: run.mjs is started before anything is installed.
+  // Load esbuild lazily, because run.mjs starts before any dependency is installed.
   const { buildSync } = createRequire(import.meta.url)('esbuild')
   const { dependencies } = JSON.parse(readFileSync('package.json', 'utf8'))
   try {
@@ -31,7 +31,7 @@ export function bundle(outDir) {
         { in: `${CLIENTS}/pipeline-worker.ts`, out: 'load/pipeline-worker' },
       ],
       outdir: outDir,
-      // As deep as the sources, so that what is looked up from `import.meta.url` is found from here too.
+      // Chunks are at the same depth as the sources, so that paths relative to `import.meta.url` still resolve.
       chunkNames: 'parts/[name]-[hash]',
       inject: ['tools/build/shared-parts.ts'],
       bundle: true,
@@ -49,14 +49,14 @@ export function bundle(outDir) {
       shrinkSourceMaps(join(outDir, folder))
     }
     removeUnusedTypes(outDir)
-    // Those in other languages stay as they are.
+    // The Python and Java clients are copied unchanged.
     for (const name of readdirSync(CLIENTS).filter((file) => /\.(py|java)$/.test(file))) {
       copyFileSync(join(CLIENTS, name), join(outDir, 'load', name))
     }
     return true
   } catch (error) {
     if (error.errors === undefined) throw error
-    return false // its complaints are printed already, see `logLevel`
+    return false // esbuild has already printed the errors, see `logLevel`
   }
 }
 
@@ -67,7 +67,7 @@ function shrinkSourceMaps(folder) {
   }
 }
 
-/** The compiler writes the types of all modules; only those stay that the embedder's lead to. */
+/** Deletes the type declarations that are not reachable from the public API. */
 function removeUnusedTypes(outDir) {
   const used = new Set()
   const left = [join(outDir, TYPES)]

@@ -3,7 +3,7 @@
 
 const DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
 
-/** Keeps the segments with which a generated line or another source line begins. */
+/** Keeps only the segments that start a generated line or a new source line. */
 export function withLinesOnly(map) {
   const source = [0, 0, 0]
   let written = [0, 0, 0]

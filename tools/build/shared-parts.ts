@@ -1,5 +1,5 @@
-// Small modules that a start loads, and other commands too. The bundler puts what every command shares into one file (`bundle.mjs` has it
-// take all of these for shared), where each would be a file of its own.
+// Small modules that `chronik start` shares with other commands. `bundle.mjs` injects this file everywhere, so that they end up in
+// one shared chunk instead of one chunk each.
 
 import '../../src/admin/api-path.ts'
 import '../../src/admin/callers/ways.ts'

@@ -1,4 +1,4 @@
-// docs/reference/api.md from the table of operations that serves the HTTP API.
+// Generates docs/reference/api.md from the HTTP API's table of operations.
 
 import { API_PATH } from '../../src/admin/api-path.ts'
 import { type OperationTable, schemaOf } from '../../src/admin/api/openapi.ts'
@@ -104,7 +104,7 @@ function fields(head: string, { properties = {}, required = [] }: JsonSchema): s
   )
 }
 
-/** As the JSON looks, with what the fields mean beside them. */
+/** Renders a schema as a JSON outline, with each field's description next to it. */
 function shape(schema: JsonSchema): string {
   return ['```text', ...lines(schema, ''), '```'].join('\n')
 }
@@ -127,7 +127,7 @@ function lines(schema: JsonSchema, indent: string): string[] {
   ]
 }
 
-/** An object that is written out, or a list of such. */
+/** Returns the nested object schema, and its brackets, if the schema is an object or an array of objects. */
 function innerOf(
   schema: JsonSchema,
 ): { readonly schema: JsonSchema; readonly open: string; readonly close: string } | undefined {

@@ -1,4 +1,4 @@
-// The part of docs/reference/configuration.md about bounds that no setting moves, from the constants of the program.
+// Generates the table of non-configurable limits in docs/reference/configuration.md from the program's constants.
 
 import { READERS_MAX } from '../../src/admin/watch/feed.ts'
 import { HTTP_BODY_BYTES_MAX, HTTP_CONNECTIONS_MAX } from '../../src/env/http.ts'

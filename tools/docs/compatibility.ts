@@ -1,5 +1,4 @@
-// docs/reference/compatibility.md from the broker's table of APIs, with the notes of their handlers, and the list of clients that the
-// client suites run.
+// Generates docs/reference/compatibility.md from the broker's API table, its handlers' notes, and the list of tested clients.
 
 import { servedApis } from '../../src/broker/api-table.ts'
 import type { ServedApi } from '../../src/broker/dispatcher.ts'
@@ -44,7 +43,7 @@ export function compatibilityPage(): string {
   ].join('\n\n')}\n`
 }
 
-/** Handlers keep what they are given and use it when a request comes; so the table can be read without a broker. */
+/** Returns a stub for all handler dependencies. Handlers use them only when serving a request, so no broker is needed. */
 function anything(): Parameters<typeof servedApis>[0] {
   const thing: object = new Proxy(() => thing, { get: () => thing })
   return thing as Parameters<typeof servedApis>[0]
@@ -94,14 +93,14 @@ function loginsTable(): string {
   )
 }
 
-/** What is known of each; APIs of which the same is known share a line. */
+/** Lists the notes of each API. APIs with identical notes share a line. */
 function notesOf(apis: readonly ServedApi[]): string {
   return [...Map.groupBy(apis, ({ notes }) => notes)]
     .map(([notes, alike]) => `- **${alike.map(({ name }) => name).join('**, **')}**: ${notes}`)
     .join('\n')
 }
 
-/** What is left for later, by subject. */
+/** Groups API keys by subject, for the list of APIs that are not served. */
 const subjects: readonly (readonly [subject: string, keys: readonly number[]])[] = [
   ['Transactions', [24, 25, 26, 27, 28, 61, 65, 66]],
   ['SASL and delegation tokens', [17, 36, 38, 39, 40, 41, 50, 51]],
@@ -114,7 +113,7 @@ const subjects: readonly (readonly [subject: string, keys: readonly number[]])[]
   ['Client telemetry', [71, 72]],
 ]
 
-/** APIs that only Kafka's own brokers and controllers speak among themselves. */
+/** APIs that are used only between Kafka's own brokers and controllers. */
 const internal = [52, 53, 54, 56, 58, 59, 62, 63, 67, 70, 73, 82, 83, 84, 85, 86, 87]
 
 function notServed(served: readonly number[]): string {

@@ -1,4 +1,4 @@
-// docs/reference/configuration.md from the options table and the config tables.
+// Generates docs/reference/configuration.md from the options table and the config tables.
 
 import { allBrokerConfigs, brokerConfigs } from '../../src/base/config/broker-configs.ts'
 import type { AnyConfigDefinition, ConfigValue } from '../../src/base/config/definition.ts'
@@ -169,7 +169,7 @@ function valuesOf(definition: AnyConfigDefinition): string {
   return `${min} … ${max}`
 }
 
-/** The documentation, and which values this version refuses, found by trying some. */
+/** Returns a config's documentation, plus the values that this version rejects, which are found by probing. */
 function meaningOf(definition: AnyConfigDefinition): string {
   const refused = probes(definition)
     .map((value) => ({ value, reason: definition.refuse(value) }))
@@ -185,12 +185,12 @@ function meaningOf(definition: AnyConfigDefinition): string {
   return `${definition.documentation} *${which}: ${reason}.*`
 }
 
-/** Configs of topics change anyway. */
+/** Returns a note for a dynamic config, and nothing for a read-only one. Topic configs can always be changed. */
 function whenChanged({ dynamic }: AnyConfigDefinition): string {
   return dynamic === 'read-only' ? '' : ' This config is dynamic: it can be changed at runtime.'
 }
 
-/** Some values other than the default that the type allows. */
+/** Returns sample values of the config's type, other than the default. */
 function probes({ type, default: fallback, values, min, max }: AnyConfigDefinition): ConfigValue[] {
   const others = ((): ConfigValue[] => {
     switch (type) {
@@ -215,7 +215,7 @@ function probes({ type, default: fallback, values, min, max }: AnyConfigDefiniti
   return others.filter((value) => String(value) !== String(fallback))
 }
 
-/** The tables together must show every broker config. */
+/** Returns the broker configs that are missing from the page. */
 export function unlisted(page: string): string[] {
   return Object.keys(allBrokerConfigs).filter((name) => !page.includes(`\`${name}\``))
 }

@@ -1,4 +1,4 @@
-// The generated pages are what the tables give.
+// Checks that the committed generated pages are up to date.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -14,7 +14,7 @@ for (const { path, text } of await generatedPages()) {
   })
 }
 
-test('the page of the API shows every path', () => {
+test("the API page shows every path", () => {
   assert.deepEqual(unlistedOperations(apiPage()), [])
   assert.ok(unlistedOperations('').length > 15)
 })

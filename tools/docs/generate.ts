@@ -1,5 +1,5 @@
-// Writes the generated pages of docs/, the dashboard, and what the Helm chart has from elsewhere, from the tables that the
-// program itself uses: `npm run docs`. A test checks that the committed files are what this would write.
+// `npm run docs`: generates the reference pages of docs/, the dashboard and the Helm chart's derived files from the tables that the
+// program itself uses. A test checks that the committed files are up to date.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -26,7 +26,7 @@ export async function generatedPages(): Promise<readonly GeneratedPage[]> {
     { path: 'docs/reference/configuration.md', text: configurationPage() },
     { path: 'docs/reference/metrics.md', text: await metricsPage() },
     { path: 'ops/grafana/dashboard.json', text: dashboardText() },
-    // Helm reads only what lies in the chart.
+    // These files are duplicated because Helm reads only files inside the chart.
     { path: `${CHART}/files/dashboard.json`, text: dashboardText() },
     { path: `${CHART}/files/alerts.yaml`, text: fileText('ops/prometheus/alerts.yaml') },
     { path: `${CHART}/values.schema.json`, text: chartSchemaText() },

@@ -59,7 +59,7 @@ test('every chronik command in the manual parses', async () => {
   assert.deepEqual(problems, [])
 })
 
-test('a wrong command, option or argument count is found', async () => {
+test("a wrong command, option or argument count is detected", async () => {
   const wrong = [
     'chronik topics list',
     './bin/chronik topic make orders',

@@ -1,4 +1,4 @@
-// docs/reference/metrics.md from what a node declares: one is started in the simulated world and asked.
+// Generates docs/reference/metrics.md from the metrics that a simulated node registers.
 
 import { BYTES, SECONDS, type Buckets } from '../../src/base/metrics/buckets.ts'
 import { SIM_S3_CONFIGS, SimS3 } from '../../src/objects/testing/sim-s3.ts'

@@ -1,4 +1,4 @@
-// The picture of a report of `chronik chaos` in docs/guides/chaos.md, of a run that takes place for it.
+// Runs `chronik chaos` and takes the screenshot of its report for docs/guides/chaos.md.
 
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,7 +1,7 @@
-// `npm run screenshots`: the pictures in README and docs: of the console, taken of a real cluster that has something to do, and of a
-// report of `chronik chaos`.
-//   --seconds N (100): so long the cluster works before, which is what the curves show
-//   --console-only: without the picture of the chaos report
+// `npm run screenshots`: takes the screenshots for the README and docs, of the console on a real cluster under load and of a `chronik
+// chaos` report.
+//   --seconds N (100): how long the load runs beforehand, which is what the charts show
+//   --console-only: skips the chaos report
 
 import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -70,7 +70,7 @@ async function createAcls(http: string): Promise<void> {
 
 const goods = ['chair', 'lamp', 'table', 'shelf', 'desk']
 
-/** Writes like a shop on a busy day, until the returned function is called. */
+/** Generates the load of a busy online shop until the returned function is called. */
 async function work(brokers: string[]): Promise<() => Promise<void>> {
   const { Kafka, logLevel } = kafkajs
   const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING })
@@ -117,7 +117,7 @@ async function take(browser: Browser, http: string, picture: Picture): Promise<v
   })
   await page.goto(`${http}/#/${place}`)
   await page.locator('tbody tr, .chart canvas').first().waitFor()
-  await sleep(1_500) // curves and lists have come
+  await sleep(1_500) // lets the charts and lists load
   await before?.(page)
   const file = path.join(images, `${name}.png`)
   await page.screenshot({ path: file })
@@ -149,6 +149,6 @@ async function main(): Promise<void> {
   }
 }
 
-// kafkajs computes a negative delay now and then, which Node remarks upon.
+// kafkajs occasionally sets a negative timeout, which makes Node warn.
 process.removeAllListeners('warning')
 await main()

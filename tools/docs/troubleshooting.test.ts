@@ -16,7 +16,7 @@ test('the symptoms and metrics of the troubleshooting page occur in the sources'
   const sources = globSync('src/**/*.ts', { cwd, exclude: ['**/*.test.ts'] })
     .map(read)
     .join('\n')
-    // A long message is written as a sum of strings.
+    // Join long messages, which the sources split into concatenated strings.
     .replaceAll(/['`] \+\s+['`]/g, '')
   assert.ok(parts.length > 50)
   assert.deepEqual(

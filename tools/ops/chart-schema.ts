@@ -1,12 +1,12 @@
-// The schema of the chart's values, which Helm checks before anything else: its own values, and every setting of a node. What may not be
-// given says where it comes from, in the only place of a schema that Helm shows: the value that it must have.
+// Generates the JSON schema that Helm validates the chart's values against, including every node setting. A setting that users must
+// not give has an explanation as its required value, because that is the only part of a schema that Helm prints.
 
 import { encryptionConfigs } from '../../src/base/config/encryption-configs.ts'
 import type { AnyConfigDefinition } from '../../src/base/config/definition.ts'
 import { environmentName, settings } from '../../src/cli/options/options.ts'
 import { MEMBERS_MAX } from '../../src/controller/members/member-image.ts'
 
-/** Settings that the chart gives by itself, and which value of it stands for them. */
+/** Node settings that the chart manages, each with a note on the chart value to use instead. */
 const ofTheChart: Readonly<Record<string, string>> = {
   'advertised.listeners': 'given by the value outside',
   'advertised.raft': 'given by the chart',
@@ -33,7 +33,7 @@ type Schema = Readonly<Record<string, unknown>>
 const text: Schema = { type: 'string' }
 const whole: Schema = { type: 'integer' }
 const isOn: Schema = { type: 'boolean' }
-/** What Kubernetes checks itself. */
+/** Loose schemas for values that Kubernetes validates itself. */
 const map: Schema = { type: 'object' }
 const list: Schema = { type: 'array' }
 const texts: Schema = { type: 'array', items: text }
@@ -55,8 +55,8 @@ const exactly = (
 })
 
 /**
- * Where somebody writes a name and nothing behind it, Helm drops the default, too. Without `access`, the cluster would be open, and without
- * `nodes`, it would have none.
+ * Whether a value may be absent. Helm drops the default of a key that is set to null, which would leave the cluster unsecured without
+ * `access`, and empty without `nodes`.
  */
 function mayBeEmpty({ type, pattern, required }: Schema = {}): boolean {
   if (type === 'string') return pattern === undefined || new RegExp(String(pattern)).test('')
@@ -143,7 +143,7 @@ export function chartSchemaText(): string {
         securityContext: map,
         clusterDomain: matching('^[a-z0-9.-]+$'),
         ipv6: isOn,
-        // Helm gives it to every chart that is part of another.
+        // Helm passes `global` to every subchart.
         global: map,
       },
       { openshift: isOn, founders: oneOf(0, 1, 3, 5, 7), shards: nodeCount, link: linkSchema },
@@ -170,7 +170,7 @@ function configSchema(): Schema {
 const fromSecret = ({ type }: AnyConfigDefinition, environment: string): string | undefined =>
   type === 'password' ? `given by the value env, from a Secret, as ${environment}` : undefined
 
-/** Numbers may also stand in quotes: Helm keeps no more than 53 bits of others. */
+/** Returns a config's schema. Numbers may be quoted, because Helm keeps only 53 bits of unquoted ones. */
 function valueSchema({ type, values, min, max, documentation }: AnyConfigDefinition): Schema {
   const description = { description: documentation }
   const bounds = {

@@ -1,9 +1,9 @@
-// What the Grafana dashboard shows: rows of charts, each with its queries. `dashboard.ts` makes the file of it.
+// The rows, panels and queries of the Grafana dashboard. `dashboard.ts` generates the JSON file from them.
 
 export interface Query {
-  /** PromQL; $job, $node, $topic, $group and $__rate_interval are Grafana's to fill in. */
+  /** A PromQL expression, in which Grafana substitutes $job, $node, $topic, $group and $__rate_interval. */
   readonly expr: string
-  /** What a line is called. */
+  /** The legend format of a series. */
   readonly legend: string
 }
 
@@ -12,7 +12,7 @@ export interface Panel {
   readonly unit: 'short' | 'bytes' | 'Bps' | 's' | 'ops' | 'percentunit' | 'none'
   readonly help: string
   readonly queries: readonly Query[]
-  /** One figure rather than a chart; red from `bad` on. */
+  /** Shows a single value instead of a chart, in red at or above `bad`. */
   readonly figure?: { readonly bad?: number }
 }
 
@@ -381,7 +381,7 @@ export const rows: readonly Row[] = [
   processes,
 ]
 
-/** Every query of the dashboard, with the chart that it is of. */
+/** Every query of the dashboard, with the title of its panel. */
 export const dashboardQueries: readonly { readonly title: string; readonly expr: string }[] = rows
   .flatMap(({ panels }) => panels)
   .flatMap(({ title, queries }) => queries.map(({ expr }) => ({ title, expr })))

@@ -1,8 +1,8 @@
-// ops/grafana/dashboard.json, the file to import in Grafana, from the table of what it shows.
+// Generates ops/grafana/dashboard.json from the table of panels.
 
 import { type Panel, rows } from './dashboard-panels.ts'
 
-/** The choices at the top. */
+/** The dashboard's template variables. */
 const variables = [
   { name: 'job', label: 'Cluster', query: 'label_values(chronik_ready, job)', several: false },
   { name: 'node', label: 'Node', query: 'label_values(chronik_ready{job="$job"}, instance)', several: true },
@@ -13,7 +13,7 @@ const variables = [
 const source = { type: 'prometheus', uid: '${datasource}' }
 const COLUMNS = 24
 
-/** The file to import in Grafana. */
+/** Returns the dashboard JSON to import in Grafana. */
 export function dashboardText(): string {
   const panels: object[] = []
   let y = 0

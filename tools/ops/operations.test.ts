@@ -1,4 +1,4 @@
-// What ships for operators fits together: alerts lead to their section, and nothing asks for a metric that no node has.
+// Checks that the operator files are consistent: alerts link to their runbook sections, and queries use only existing metrics.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -14,7 +14,7 @@ const rules = read('ops/prometheus/alerts.yaml')
 
 const all = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map((match) => match[1] ?? '')
 
-test('every alert leads to a section of docs/operations/alerts.md, and is tested', () => {
+test('every alert links to a section of docs/operations/alerts.md, and is tested', () => {
   const sections = all(read('docs/operations/alerts.md'), /^## (\w+)$/gm).map((name) => name.toLowerCase())
   const alerts = all(rules, /- alert: (\w+)/g)
   const runbooks = all(rules, /runbook: docs\/operations\/alerts\.md#(\w+)$/gm)
@@ -28,7 +28,7 @@ test('every alert leads to a section of docs/operations/alerts.md, and is tested
   )
 })
 
-test('alerts and dashboard ask for metrics that nodes, backups and links have', () => {
+test('alerts and the dashboard query only metrics that nodes, backups and links export', () => {
   const pages = read('docs/reference/metrics.md') + read('docs/operations/backup.md') + read('docs/guides/link.md')
   const known = new Set(all(pages, /^\| `(\w+)`/gm))
   const asked = all(rules + dashboardText(), /\b((?:chronik|process)_\w+)/g)
@@ -42,14 +42,14 @@ describe('the systemd unit', () => {
     all(read('ops/systemd/chronik.service'), new RegExp(`^${name}=(.*)$`, 'gm'))
   const seconds = (name: string): number => Number(values(name)[0])
 
-  test('hears of the node by way of what that starts', () => {
+  test("accepts notifications from the node's child processes", () => {
     assert.deepEqual([values('Type'), values('NotifyAccess')], [['notify'], ['all']])
-    // The program is looked for in the PATH of the unit.
+    // The notifier is looked up in the unit's PATH.
     assert.match(values('Environment')[0] ?? '', /^PATH=.*:\/usr\/bin(:|$)/)
     assert.ok(seconds('WatchdogSec') >= 30, 'a machine that swaps is not hung')
   })
 
-  test('sets what the program knows, and lets it wait before it stops', () => {
+  test('uses only valid settings, and allows time for a graceful shutdown', () => {
     const given = new Map(values('Environment').map((text) => text.split('=', 2) as [string, string]))
     given.delete('PATH')
     const known = new Set(settings.map(({ environment }) => environment))
@@ -62,7 +62,7 @@ describe('the systemd unit', () => {
     assert.ok(seconds('TimeoutStopSec') <= 90, 'as long as machines give their services at a shutdown')
   })
 
-  test('allows as many descriptors as connections and segments may take', () => {
+  test('allows enough file descriptors for the connection and segment limits', () => {
     const configs = resolveBrokerConfigs({ staticBroker: new Map() })
     const needed = configs['max.connections'] + configs['chronik.open.files.max']
     assert.ok(2 * needed < seconds('LimitNOFILE'))

@@ -1,5 +1,5 @@
-// What a scenario works with: a fresh cluster of real processes, a topic, drivers of load, someone who watches, a history, and a
-// place for problems and figures. At the end everything is healed, read back and judged.
+// The test bench of a failure scenario: a fresh cluster of real processes, a topic, load drivers, a monitor, a history, and the
+// problems and measurements found. At the end all faults are healed, and the topic is read back and checked.
 
 import { appendFileSync } from 'node:fs'
 import path from 'node:path'
@@ -29,7 +29,7 @@ export interface BenchOptions {
   readonly directory: string
   readonly portBase: number
   readonly nodes: number
-  /** Of the load; most scenarios have one. */
+  /** The client libraries that generate load. Most scenarios use one. */
   readonly clients: readonly ClientName[]
   readonly repeat: number
   /** Added to the time before each fault. */
@@ -37,20 +37,20 @@ export interface BenchOptions {
   readonly proxied: boolean
   readonly tapped: boolean
   readonly smallDisks: boolean
-  /** Java is there: topics are made with Kafka's own tool. */
+  /** Whether Java is available, in which case topics are created with Kafka's own tool. */
   readonly java: boolean
 }
 
 export interface TopicOptions {
   readonly partitions: number
   readonly replicationFactor: number
-  /** How often nodes are asked who leads; often, where that is measured, which is the default. */
+  /** How often the nodes are polled for partition leaders. The default is short enough to measure failovers. */
   readonly askEveryMs?: number
 }
 
 export const TOPIC = 'ledger'
 const RECORD_BYTES = 200
-/** On a small disk. */
+/** The space for records on each small disk. */
 const RECORDS_BYTES_MAX = 256e6
 const WHOLE_MS_MAX = 30_000
 const PROBLEMS_SHOWN = 12
@@ -62,9 +62,9 @@ export class Bench {
   readonly recorder: Recorder
   readonly figures = new Figures()
   readonly problems: string[] = []
-  /** Sees what clients send and are answered, where the scenario is `tapped`. */
+  /** Observes produce requests and responses, if the scenario is `tapped`. */
   readonly watch: ProduceWatch
-  /** By node; none where the scenario wants none, or none can be had. */
+  /** By node id. Empty if the scenario needs no small disks, or if they can't be mounted. */
   readonly disks = new Map<number, SmallDisk>()
   readonly #drivers: Driver[] = []
   readonly #groups: Group[] = []
@@ -104,18 +104,18 @@ export class Bench {
     return Array.from({ length: this.#topic?.partitions ?? 0 }, (_, i) => i)
   }
 
-  /** A line of the report. */
+  /** Prints a line of the report. */
   say(line: string): void {
     console.log(`    ${line}`)
   }
 
-  /** Something that must not be; the scenario goes on. */
+  /** Records a violation without stopping the scenario. */
   problem(text: string): void {
     this.problems.push(text)
     if (this.problems.length <= PROBLEMS_SHOWN) console.log(`    PROBLEM ${text}`)
   }
 
-  /** Starts the nodes and makes the topic, and waits until all its replicas are in sync. */
+  /** Starts the nodes, creates the topic, and waits until all its replicas are in sync. */
   async open(topic: TopicOptions): Promise<void> {
     if (this.options.smallDisks) await this.#mountDisks()
     await this.cluster.open()
@@ -153,12 +153,12 @@ export class Bench {
     )
   }
 
-  /** A driver of load that is connected. */
+  /** Starts a load driver and waits until it is connected. */
   async driver(options: {
     readonly timeoutMs: number
     readonly client?: ClientName
     readonly lingerMs?: number
-    /** It comes another way than the harness. */
+    /** Set if the driver connects through another listener than the harness does. */
     readonly access?: { readonly bootstrap: string; readonly files: string }
   }): Promise<Driver> {
     const client = options.client ?? this.client
@@ -181,7 +181,7 @@ export class Bench {
     return driver
   }
 
-  /** A consumer group whose members have shared the topic. */
+  /** Starts a consumer group and waits until the topic's partitions are assigned to its members. */
   async group(members: number): Promise<Group> {
     const group = new Group(this.env, this.recorder, {
       client: this.client,
@@ -197,7 +197,7 @@ export class Bench {
     return group
   }
 
-  /** Some time without a fault, of no fixed length. */
+  /** Waits for a random time between two faults. */
   async quiet(): Promise<void> {
     await sleep(this.options.settleMs + 200 + Math.random() * 500)
   }
@@ -206,7 +206,7 @@ export class Bench {
     return `${role}-${++this.#names}`
   }
 
-  /** Milliseconds until a client that starts now, and knows these nodes, has a record acknowledged. */
+  /** Returns the milliseconds until a new client, bootstrapped from the nodes `ids`, has its first record acknowledged. */
   probe(partition: number, ids: readonly number[], timeoutMs = 30_000): Promise<number> {
     const bootstrap = this.cluster.bootstrap(ids)
     const where = { bootstrap, topic: TOPIC, partition, name: this.name('probe'), timeoutMs }
@@ -214,8 +214,8 @@ export class Bench {
   }
 
   /**
-   * Waits until every running node, and these in any case, names a leader and all replicas in sync, for every partition; says
-   * when that was.
+   * Waits until every running node, and every node in `ids`, reports a leader and a full ISR for every partition. Returns the time at
+   * which that happened.
    */
   async whole(timeoutMs = WHOLE_MS_MAX, ids: readonly number[] = []): Promise<number> {
     const missing = await this.monitor.whole({
@@ -227,7 +227,7 @@ export class Bench {
     throw new Error(`not whole again within ${timeoutMs} ms: ${missing.slice(0, 4).join('; ')}`)
   }
 
-  /** Complains about every record of these that was not acknowledged, unless its client gives up by design. */
+  /** Reports a problem if any of these records was not acknowledged, unless its client gives up by design. */
   requireAcknowledged(what: string, deliveries: readonly Delivery[]): void {
     const failed = deliveries.filter(({ outcome }) => outcome !== 'ok')
     const first = failed[0]
@@ -237,7 +237,7 @@ export class Bench {
     else this.problem(text)
   }
 
-  /** Everything healed, all that runs in sync again, all of it read and checked. */
+  /** Waits until all running replicas are in sync again, then reads the whole topic and checks it against the history. */
   async judge(): Promise<void> {
     await this.whole()
     const { line, problems } = await judged(this.env, this.recorder, {
@@ -267,7 +267,7 @@ export class Bench {
   }
 }
 
-/** The first acknowledgement of a record of the partition that was sent at or after `fromMs`; waits for it. */
+/** Waits for the first acknowledgement of a record that was sent to the partition at or after `fromMs`. */
 export async function nextAcknowledgement(
   driver: Driver,
   partition: number,

@@ -1,5 +1,5 @@
-// What idempotent producers send and are answered, read off the wire: which producer ids and epochs each took, how many batches it has
-// under way in a partition, and each refusal. Clients tell little of this, and each in its own way.
+// Observes idempotent producers on the wire: the producer ids and epochs of each, its in-flight batches per partition, and every
+// error response. Client libraries expose little of this, and each in a different way.
 
 import { ErrorCode, errorName } from '../../src/protocol/error-codes.ts'
 import { decodeRequestHead, decodeRequestHeader, peekCorrelationId } from '../../src/protocol/headers.ts'
@@ -30,19 +30,19 @@ interface SentRequest {
 }
 
 export class ProduceWatch {
-  /** What was answered so, in the order of time. */
+  /** The batches that were rejected as out of order, oldest first. */
   readonly outOfOrder: string[] = []
   /** `ID/EPOCH`, by client. */
   readonly identities = new Map<string, Set<string>>()
-  /** Answers other than success, by the name of their error. */
+  /** Counts the error responses, by error name. */
   readonly refusals = new Map<string, number>()
-  /** How often a batch was sent with so many of its producer and partition under way, itself included. */
+  /** A histogram of the in-flight batches per producer and partition, sampled at each send and including that batch. */
   readonly depths = new Map<number, number>()
   readonly #underWay = new Map<string, number>()
   readonly #write: (lines: string) => void
   #lines: string[] = []
 
-  /** `write` gets a line for each batch that was sent or answered, many at once. */
+  /** `write` receives the trace in chunks, with a line for each batch sent and for each response. */
   constructor(write: (lines: string) => void) {
     this.#write = write
   }
@@ -95,7 +95,7 @@ export class ProduceWatch {
 
   #answered(node: number, { version, batches }: SentRequest, frame: Uint8Array): void {
     const { responses } = decodeResponse(produce, version, frame).body
-    // In the order of the request.
+    // The response lists the partitions in the order of the request.
     const answers = responses.flatMap(({ partitionResponses }) => partitionResponses)
     for (const [i, batch] of batches.entries()) {
       const code = answers[i]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR

@@ -1,16 +1,15 @@
-// Restarting a node as docs/operations/production.md says it ("Rolling restart"), with the commands that it names; on the way the node
-// may become one of another build.
+// Restarts a node with the commands of docs/operations/production.md ("Rolling restart"), optionally switching it to another build.
 
 import { CHRONIK } from '../../harness/paths.ts'
 import { runOk } from '../../src/chaos/processes/process.ts'
 import type { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
 
-/** `chronik` of this checkout. */
+/** The path of this checkout's `chronik` executable. */
 export const here = CHRONIK
 
 const WAIT_MS_MAX = 130_000
 
-/** What is installed on the node's machine before and after; the commands are given with that, too. */
+/** The executables installed on the node's machine before and after the restart. The admin commands use them too. */
 export interface Replacement {
   readonly from: string
   readonly to: string
@@ -20,7 +19,7 @@ interface Restart extends Partial<Replacement> {
   readonly access?: ClusterAccess | undefined
 }
 
-/** How the commands get in where not everybody does. */
+/** The client settings that admin commands need on a cluster that requires authentication. */
 export interface ClusterAccess {
   readonly commandConfig: string
 }
@@ -38,7 +37,7 @@ export async function restart(
   await clusterCommand(cluster, id, { program: to, access }, 'drain', String(id), '--undo')
 }
 
-/** `chronik cluster` of this program; it asks the node after `id` first, which may be of another build. */
+/** Runs `chronik cluster` with the given executable. It bootstraps from the node after `id`, which may run another build. */
 export async function clusterCommand(
   cluster: ClusterProcesses,
   id: number,

@@ -1,15 +1,15 @@
-// Real failures: clusters of real processes, real signals, real clients, by scenario.
+// Runs failure scenarios against clusters of real processes, with real signals and real clients.
 //
-//   npm run failures                                every scenario, with every client that can be had here
+//   npm run failures                                every scenario, with every available client
 //   npm run failures -- --scenario leader-kill --client java --repeat 50
 //   npm run failures -- --scenario cascade --nodes 5
 //   npm run failures -- --short                     what CI runs, under six minutes
 //   npm run failures -- --list
 //
-// --settle S waits so many seconds more before each fault: librdkafka goes back to a node that was down only after up to 10 s,
-// so that a fault soon after another measures that. --scenario and --client may be given several times. --directory keeps data,
-// logs and histories there, --port-base is the first of the 120 ports in use. The last lines say what was measured and what
-// was wrong; the exit code is 0 only if nothing was.
+// --settle S waits S more seconds before each fault. librdkafka takes up to 10 s to reconnect to a node that was down, so closely
+// spaced faults would measure that backoff. --scenario and --client may be repeated. --directory keeps data, logs and histories
+// there. --port-base is the first of the 120 ports in use. The last lines list the measurements and the problems. The exit code is 0
+// only if there were no problems.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
@@ -39,7 +39,7 @@ const { values: options } = commandLine(import.meta.filename, {
 
 interface Job {
   readonly scenario: Scenario
-  /** At the same time. */
+  /** These clients run concurrently. */
   readonly clients: readonly ClientName[]
   readonly nodes: number
   readonly repeat: number
@@ -79,7 +79,7 @@ function chosenClients(scenario: Scenario): ClientName[] {
   })
 }
 
-/** What can't be had on this machine, and why. With CI=true that is a failure of its own. */
+/** Returns the prerequisites that this machine lacks, with reasons. With CI=true, a missing one fails the run. */
 async function missingNeeds(all: readonly Job[]): Promise<Map<string, string>> {
   const missing = new Map<string, string>()
   for (const { scenario } of all) {

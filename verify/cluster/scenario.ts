@@ -1,26 +1,26 @@
-// What a scenario is.
+// The interface of a failure scenario.
 
 import type { Bench } from './bench.ts'
 import type { ClientName } from '../../harness/load/clients.ts'
 
 export interface Scenario {
   readonly name: string
-  /** One line for the list. */
+  /** A one-line description for `--list`. */
   readonly what: string
-  /** What must hold, beside that nothing acknowledged is lost. */
+  /** What the scenario checks, in addition to the survival of all acknowledged records. */
   readonly holds: string
-  /** The clusters it makes sense for; the first is the default. */
+  /** The cluster sizes that the scenario supports. The first is the default. */
   readonly nodes: readonly number[]
-  /** It cuts links between nodes. */
+  /** Whether the scenario cuts links between nodes, which needs proxies. */
   readonly proxied?: boolean
-  /** Its clients reach the nodes through taps, so that `bench.watch` sees what they send and are answered. */
+  /** Whether clients connect through taps, so that `bench.watch` sees their requests and the responses. */
   readonly tapped?: boolean
-  /** Each node has a small disk of its own, which can be filled, where mounting one is permitted. */
+  /** Whether each node gets its own small disk that can be filled. This needs permission to mount. */
   readonly smallDisks?: boolean
-  /** It runs once, with all of these at the same time, or with those that `--client` names; default: once with each. */
+  /** If set, the scenario runs once with all these clients (or those of `--client`), instead of once per client. */
   readonly clientsTogether?: readonly ClientName[]
-  /** Why it can't be had here; undefined: it can. */
+  /** Returns why the scenario can't run on this machine, or undefined if it can. */
   missing?(): string | undefined
-  /** Breaks things; reports through the bench, which is judged afterwards. Throws where it can't go on. */
+  /** Injects faults and reports through the bench, which checks the history afterwards. Throws if it can't continue. */
   run(bench: Bench): Promise<void>
 }

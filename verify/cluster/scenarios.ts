@@ -44,7 +44,7 @@ interface Selected {
   readonly repeat: number
 }
 
-/** Under six minutes on two cores. */
+/** The selection for `--short`. It takes under six minutes on two cores. */
 export const shortSelection: readonly Selected[] = [
   { scenario: leaderKill, clients: ['librdkafka'], nodes: 3, repeat: 3 },
   { scenario: leaderKill, clients: ['java'], nodes: 3, repeat: 3 },

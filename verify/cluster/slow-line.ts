@@ -1,21 +1,21 @@
-// One direction of a slow network, which all connections through it share. It buffers without limit, so a sender sees no backpressure and
-// can't tell how far its bytes have come.
+// One direction of a slow network link, shared by all connections through it. It buffers without limit, so a sender sees no
+// backpressure and can't tell how many of its bytes have been delivered.
 
 const TICK_MS = 10
 const PACKET_BYTES = 1460
 
 export interface LineQuality {
-  /** One way. */
+  /** The one-way latency. */
   readonly latencyMs: number
   readonly bitsPerSecond: number
 }
 
-/** The bytes of one connection. Null is its end. */
+/** Receives the bytes of one connection. Null signals the end of the stream. */
 export type Receiver = (bytes: Uint8Array | null) => void
 
 export class SlowLine {
   readonly #quality: LineQuality
-  /** In the order in which they get their next packet. */
+  /** A queue per connection, in round-robin order. */
   readonly #queues = new Map<Receiver, (Uint8Array | null)[]>()
   #isRunning = false
 
@@ -46,7 +46,7 @@ export class SlowLine {
     }, TICK_MS)
   }
 
-  /** A packet of each connection in turn. */
+  /** Takes up to `bytesMax`, one packet from each connection in turn. */
   #take(bytesMax: number): (readonly [Receiver, Uint8Array | null])[] {
     const packets: (readonly [Receiver, Uint8Array | null])[] = []
     let left = Math.floor(bytesMax)

@@ -1,4 +1,4 @@
-// A tap passes on what clients and nodes say to each other, and what idempotent producers are told is counted there.
+// Tests that a tap forwards the traffic between clients and nodes, and counts the responses to idempotent producers.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -30,7 +30,7 @@ function answered(correlationId: number, errorCode: ErrorCode): Buffer {
   return Buffer.concat(encodeResponse(produce, VERSION, correlationId, { responses }))
 }
 
-test('what producers send through a tap and are answered is counted', async (t) => {
+test('a tap counts the batches that producers send and the responses that they get', async (t) => {
   const [kafkaPort, tapPort] = [await freePorts(1), await freePorts(1)]
   let lines = ''
   const watch = new ProduceWatch((more) => (lines += more))

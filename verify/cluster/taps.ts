@@ -1,11 +1,11 @@
-// TCP taps between clients and nodes: clients are told that each node is at its tap, which passes on every byte, a little later, and
-// shows whole requests and answers to somebody who watches. With lines, the bytes pass through a slow network.
+// TCP proxies ("taps") between clients and nodes. Each node advertises its tap, which forwards every byte after a delay and shows
+// complete requests and responses to a watcher. If `TapLines` are given, the bytes pass through a slow network.
 
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { FrameSplitter } from '../../src/protocol/frames.ts'
 import type { Receiver, SlowLine } from './slow-line.ts'
 
-/** As between distant places: so several batches are under way, though few records come. */
+/** A WAN-like delay, which keeps several batches in flight even at a low record rate. */
 const DELAY_MS = 40
 const FRAME_BYTES_MAX = 256 * 1024 * 1024
 
@@ -34,7 +34,7 @@ export class Taps {
   readonly #servers: Server[] = []
   readonly #sockets = new Set<Socket>()
 
-  /** Without `watch`, any protocol may pass. */
+  /** Without `watch`, the taps do not parse the traffic, so any protocol may pass. */
   constructor(
     ids: readonly number[],
     ports: TapPorts,
@@ -89,7 +89,7 @@ export class Taps {
     from.on('error', () => undefined) // `close` follows
     from.on('close', () => {
       this.#sockets.delete(from)
-      // After the last bytes.
+      // Queue the end of the stream behind the remaining bytes.
       send(null)
     })
   }

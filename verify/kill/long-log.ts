@@ -1,5 +1,5 @@
-// How soon a node serves again that was killed with a long log behind it and records on their way: from the start of the
-// process to the first answer, and to the latest offset of the partition, for which the log must be known.
+// Measures how soon a node with a long log serves again after it is killed under load: the time from process start to the first
+// response, and to the partition's latest offset, which needs the log to be recovered.
 
 import { readdirSync, statSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -52,7 +52,7 @@ export async function restartWithLongLog(
   return worst < barMs
 }
 
-/** The bytes of all segment files of the topic. */
+/** Returns the total size of the topic's segment files. */
 function logBytes(directory: string): number {
   let sum = 0
   for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
@@ -61,7 +61,7 @@ function logBytes(directory: string): number {
   return sum
 }
 
-/** Asks until the partition's latest offset is answered without an error. */
+/** Polls ListOffsets until it returns the partition's latest offset without an error. */
 function latestOffset(port: number): Promise<number> {
   const version = 5
   const partition = { partitionIndex: 0, currentLeaderEpoch: -1, timestamp: -1 }

@@ -1,11 +1,11 @@
-// SIGKILL in mid-produce, restart, read everything: real processes, a real disk, idempotent acks=all producers that go on
-// through every restart. Afterwards every acknowledged record must be there once, in order, at the offset that its
-// acknowledgement named. (A killed process leaves the page cache: what a power cut does is the simulator's subject.)
+// Repeatedly sends SIGKILL to a real process during produce and restarts it, while idempotent acks=all producers keep running.
+// Afterwards every acknowledged record must be in the log once, in order, at its acknowledged offset. A kill leaves the page cache
+// intact, so power loss is tested in the simulator instead.
 //
 //   node verify/kill/run.ts [--cycles 20] [--seed N] [--server chronik|kafka] [--directory D] [--port P]
 //   node verify/kill/run.ts --log-bytes 2g [--cycles 5]    how soon a node with a long log serves again
 //
-// The last line says what was found; the exit code is 0 only if nothing was lost, doubled or out of order.
+// The last line is the result. The exit code is 0 only if no record was lost, duplicated or reordered.
 
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -42,13 +42,13 @@ const { values: options } = commandLine(import.meta.filename, {
 
 const topic = 'kill'
 const partitions = 3
-/** Many bytes, many records, and each record by itself. */
+/** Three workloads: large records, many small records, and unbatched records. */
 const loads = [
   { name: 'bulk', recordBytes: 10_000, rate: 1_000 },
   { name: 'small', recordBytes: 60, rate: 1_500 },
   { name: 'single', recordBytes: 300, rate: 300, lingerMs: 0 },
 ] as const
-/** librdkafka that never gives up. */
+/** A librdkafka producer that retries forever. */
 const client: ClientKind = {
   ...idempotentClient,
   command: () => [systemPython, path.join(import.meta.dirname, 'writer.py')],
@@ -135,7 +135,7 @@ async function killCycles(server: Server, cycles: number, directory: string): Pr
   return wrong.length === 0
 }
 
-/** Waits until every client has some. */
+/** Waits until every client has received a new acknowledgement. */
 async function newAcknowledgements(server: Server, drivers: readonly Driver[]): Promise<void> {
   const before = drivers.map(({ settled }) => settled.ok)
   await waitFor('acknowledgements for every client', ACKNOWLEDGED_MS_MAX, () => {

@@ -1,4 +1,4 @@
-// Whole clusters that grow and shrink under load, and what becomes of removed nodes, in simulated time. SEED sets the seed.
+// Simulated clusters that grow and shrink under load, and the behaviour of removed nodes. SEED sets the seed.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -27,7 +27,7 @@ class Scaled {
     }
   }
 
-  /** Of the last host that runs. */
+  /** The metadata view of the last running host. */
   get metadata(): MetadataView {
     return this.#views.get(this.cluster.up.at(-1)!)!
   }
@@ -36,11 +36,11 @@ class Scaled {
     this.cluster.options.set(host, { ...this.cluster.options.get(host), ...options })
   }
 
-  /** Until the other nodes know it. */
+  /** Removes the node, and waits until the other nodes have applied the removal. */
   async remove(id: number): Promise<void> {
     const nodeId = asNodeId(id)
     const leave = () => this.cluster.settle(this.metadata.changeMember({ kind: 'leave', nodeId }))
-    // A command that meets a killed controller has no known outcome, and is repeated.
+    // A command sent to a killed controller has an unknown outcome, so it is retried.
     const first = await leave()
     const left = isUndecided(first) ? await leave() : first
     assert.equal(left.errorMessage, null)
@@ -67,7 +67,7 @@ class Scaled {
   }
 }
 
-test('1, 3, 5 and 3 nodes again, with every founder replaced: each record is there once, and no produce fails', async (t) => {
+test('scaling to 1, 3, 5 and 3 nodes and replacing all founders loses or duplicates nothing, and no produce fails', async (t) => {
   const scaled = new Scaled(1)
   const { cluster } = scaled
   scaled.change(1, { cluster: undefined })
@@ -106,7 +106,7 @@ test('1, 3, 5 and 3 nodes again, with every founder replaced: each record is the
   await scaled.retire(1)
   cluster.kill(2)
   await scaled.remove(2)
-  // No node that its --join names is a member.
+  // None of the nodes in this node's --join list is a member any more.
   cluster.kill(3)
   await cluster.boot(3)
   timer.cancel()
@@ -129,7 +129,7 @@ test('1, 3, 5 and 3 nodes again, with every founder replaced: each record is the
   assert.match(await cluster.refusal(1), /NodeRemovedError: node 1 was removed/)
 })
 
-test('a founder that was down while all others were replaced finds its cluster, and so does its next disk', async () => {
+test('a founder that was down while all others were replaced finds its cluster, also with a new disk', async () => {
   const scaled = new Scaled(3)
   const { cluster } = scaled
   await cluster.boot(1, 2, 3)
@@ -152,7 +152,7 @@ test('a founder that was down while all others were replaced finds its cluster, 
   }
 })
 
-test('with one command line for all, the listed nodes found, others join, and a removed directory joins again', async () => {
+test("with identical flags, listed nodes form the cluster, others join, and a removed node's directory rejoins", async () => {
   const scaled = new Scaled(3)
   const { cluster } = scaled
   const peers = [1, 2, 3].map((nodeId) => ({ nodeId, ...cluster.raftAddress(nodeId) }))
@@ -168,7 +168,7 @@ test('with one command line for all, the listed nodes found, others join, and a 
   await scaled.retire(4)
   await cluster.boot(4)
   assert.equal(cluster.node(4).nodeId, 5)
-  // This one learns of its removal only when it is back.
+  // This node learns of its removal only after it restarts.
   cluster.kill(1)
   await scaled.remove(1)
   await cluster.boot(1)

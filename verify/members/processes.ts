@@ -1,5 +1,4 @@
-// Real processes and the command line: directories of version 0.2.0 grow and shrink after their upgrade, and so does a
-// secured cluster.
+// Membership changes with real processes and the CLI: clusters upgraded from version 0.2.0 grow and shrink, and so does a secured cluster.
 
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'

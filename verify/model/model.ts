@@ -1,8 +1,8 @@
-// What the runner needs to know of a TLA+ specification.
+// The interface between the runner and a TLA+ specification.
 
 /** One run of TLC. */
 export interface Check {
-  /** The bounds, in words. */
+  /** A readable description of the bounds. */
   readonly within: string
   /** The directory of the specification. */
   readonly library: string
@@ -10,16 +10,16 @@ export interface Check {
   readonly module: string
   /** The text of MC.cfg. */
   readonly configuration: string
-  /** Random behaviours instead of all. */
+  /** If set, TLC samples random behaviours instead of searching exhaustively. */
   readonly random?: { readonly behaviours: number; readonly depth: number } | undefined
 }
 
 /** The specification with one rule broken. TLC must find a violation. */
 export interface BrokenCheck extends Check {
   readonly name: string
-  /** What is done instead of the rule. */
+  /** Describes the faulty behaviour that replaces the rule. */
   readonly breaks: string
-  /** How many first steps are scripted. */
+  /** The number of initial steps that are scripted. */
   readonly scripted?: number
 }
 
@@ -27,6 +27,6 @@ export interface Model {
   readonly name: string
   sound(large: boolean): readonly Check[]
   readonly variants: readonly BrokenCheck[]
-  /** Turns the states of a counterexample, as TLC prints them, into lines for people. */
+  /** Turns the states of a counterexample, as TLC prints them, into readable lines. */
   describeTrace(states: readonly string[]): string[]
 }

@@ -24,7 +24,7 @@ const { values: options } = commandLine(import.meta.filename, {
   },
 })
 
-/** Far above what one takes on two free cores: a busy machine only makes it slow. */
+/** Far above the time a variant takes on two idle cores, so that a busy machine does not cause a failure. */
 const variantTimeoutMs = 600_000
 const soundTimeoutMs = options.large ? 24 * 3_600_000 : 1_800_000
 
@@ -76,7 +76,7 @@ function counted({ states }: Outcome, { random }: Check): string {
     : `${number(states)} states in ${number(random.behaviours)} random behaviours`
 }
 
-/** Two at a time, each with one thread. */
+/** Checks the broken variants two at a time, each with one thread. */
 async function findVariants(model: Model): Promise<boolean> {
   const waiting = [...model.variants]
   let good = true

@@ -1,5 +1,4 @@
-// Runs TLC, the TLA+ model checker, on a specification, and reads what it prints: distinct states, the
-// violated property, the behaviour that leads to it.
+// Runs TLC, the TLA+ model checker, and parses its output: the number of distinct states, the violated property, and the counterexample.
 
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -23,14 +22,14 @@ export interface Task extends Check {
 }
 
 export interface Outcome {
-  /** Distinct ones; all that were visited where the behaviours are random. */
+  /** The number of distinct states, or of all visited states in a random search. */
   readonly states: number
   readonly ms: number
   /** The violated property and the behaviour; undefined when TLC found none. */
   readonly violation: { readonly property: string; readonly behaviour: readonly string[] } | undefined
 }
 
-/** Java and the jar. Returns undefined when both are there, else why not. */
+/** Installs Java and the TLC jar if needed. Returns undefined on success, or else the reason for the failure. */
 export async function provideTlc(): Promise<string | undefined> {
   const version = await javaVersion()
   if (version === undefined) {
@@ -59,13 +58,13 @@ async function javaVersion(): Promise<number | undefined> {
   }
 }
 
-/** Runs one task to its end. Rejects when TLC fails for another reason than a violation, or takes too long. */
+/** Runs one task to completion. Rejects if TLC times out, or fails for any reason other than a violation. */
 export async function runTlc(task: Task): Promise<Outcome> {
   const directory = path.join(cache, 'runs', `${task.name}.${process.pid}`)
   mkdirSync(path.join(directory, 'tmp'), { recursive: true })
   writeFileSync(path.join(directory, 'MC.tla'), task.module)
   writeFileSync(path.join(directory, 'MC.cfg'), task.configuration)
-  // A short search ends before an optimising compiler pays; a long one needs it.
+  // A short search ends before the JVM's optimising compiler pays off, but a long one needs it.
   const jvm =
     task.workers === 1 ? ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xmx1g'] : ['-XX:+UseParallelGC', '-Xmx4g']
   const mode =

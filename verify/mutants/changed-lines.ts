@@ -3,14 +3,14 @@
 import { execFileSync } from 'node:child_process'
 import { ROOT } from '../../harness/paths.ts'
 
-/** As `path:line` in the working tree. Untracked files are not included. */
+/** Returns each changed line as `path:line` in the working tree. Untracked files are not included. */
 export function linesChangedSince(commit: string): ReadonlySet<string> {
   const format = ['--unified=0', '--no-prefix', '--no-color', '--no-ext-diff', '--find-renames']
   const args = ['diff', ...format, '--end-of-options', commit, '--', 'src']
   return addedLines(execFileSync('git', args, { cwd: ROOT, encoding: 'utf8', maxBuffer: Infinity }))
 }
 
-/** `diff` has neither context lines nor path prefixes. */
+/** Returns the added lines as `path:line`. `diff` must have neither context lines nor path prefixes. */
 export function addedLines(diff: string): ReadonlySet<string> {
   const added = new Set<string>()
   let path = ''

@@ -1,5 +1,5 @@
-// Mutants that no test can tell from the original, and why. A test checks that they are still there: where the code has changed,
-// its mutant has a new key (`npm run mutants -- --list`), and the reason is to be thought through again.
+// Equivalent mutants, which no test can distinguish from the original, with the reasons. A test checks that each still exists. When
+// the code changes, its mutant gets a new key (`npm run mutants -- --list`), and the reason must be reviewed.
 
 export const EQUIVALENT_STORAGE: Readonly<Record<string, string>> = {
   'committer.ts /Committer/takeTruncate always: offset < state.fileEnd':

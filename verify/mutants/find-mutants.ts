@@ -1,23 +1,22 @@
-// Finds the places to break in one source file, by the rules of its target. Assertions are left alone: they only say what must
-// be true anyway.
+// Finds the mutants of one source file by the rules of its target. Assertions are not mutated, because they only state what is true anyway.
 
 import { basename } from 'node:path'
 import { parseSync } from 'oxc-parser'
 import type { Rules } from './targets.ts'
 
 export interface Mutant {
-  /** Of the source file, from the repository's root. */
+  /** The source file, relative to the repository's root. */
   readonly path: string
   readonly line: number
   readonly kind: string
-  /** The place in the source. */
+  /** The source text that is mutated. */
   readonly text: string
-  /** Names it across edits elsewhere and moves of its file: file, function, kind, text, and which of several equal ones. */
+  /** An id that survives unrelated edits and file moves: file name, function, kind, text, and an index among duplicates. */
   readonly key: string
   readonly apply: (source: string) => string
 }
 
-/** A node of the syntax tree, as far as it matters here. */
+/** The fields of a syntax tree node that this module uses. */
 interface Node {
   readonly type: string
   readonly start: number
@@ -27,7 +26,7 @@ interface Node {
 
 const COMPARISONS: ReadonlySet<string> = new Set(['===', '!==', '<', '>', '<=', '>='])
 
-/** Calls that do the same and promise less. */
+/** Maps a function to an equivalent with weaker guarantees. */
 const WEAKER: Readonly<Record<string, string>> = { writeDurably: 'write' }
 
 export function findMutants(path: string, source: string, rules: Rules): Mutant[] {
@@ -90,7 +89,7 @@ export function findMutants(path: string, source: string, rules: Rules): Mutant[
 }
 
 interface Context {
-  /** The names of the classes and functions around it. */
+  /** The names of the enclosing classes and functions. */
   readonly within: string
   readonly parent: Node | undefined
 }
@@ -123,7 +122,7 @@ function isAssertion(node: Node): boolean {
   return node['callee'].type === 'Identifier' && node['callee']['name'] === 'assert'
 }
 
-/** The name of the function or method, if it is one of those. */
+/** Returns the name of the called function or method, if it is in `names`. */
 function calledName(node: Node, names: ReadonlySet<string>): string | undefined {
   if (node.type !== 'CallExpression' || !isNode(node['callee'])) return undefined
   const { callee } = node
@@ -137,7 +136,7 @@ function isComparison(node: Node): boolean {
   return node.type === 'BinaryExpression' && COMPARISONS.has(String(node['operator']))
 }
 
-/** A whole condition, or an operand of one. What is only asked whether it is there shows at once. */
+/** True for a condition or an operand of one. Checks for a missing value are skipped, because mutating them fails trivially. */
 function isCondition(node: Node, parent: Node | undefined): boolean {
   if (['LogicalExpression', 'UnaryExpression', 'ParenthesizedExpression'].includes(node.type)) return false
   if (isComparison(node) && [node['left'], node['right']].some(isAbsence)) return false
@@ -180,7 +179,7 @@ function* otherCounts(node: Node, source: string): Iterable<readonly [string, st
   }
 }
 
-/** Pairs of statements of a function's body; neither a declaration, an assertion nor a way out. */
+/** Yields the pairs of statements in a block that may be swapped. Declarations, assertions and exits are excluded. */
 function* exchanges(node: Node): Iterable<readonly [Node, Node]> {
   if (node.type !== 'BlockStatement') return
   const movable = (node['body'] as readonly Node[]).filter((each) => {

@@ -1,9 +1,9 @@
-// What failed on each mutant: `killers-*.txt`, which the tool writes, and reads back to try that first. Each line without
-// an indent is a test file, or another way to fail; the mutants that it kills stand below it.
+// Reads and writes `killers-*.txt`, which records what killed each mutant so that the next run tries that first. An unindented line
+// names a test file or another kind of failure, and the mutants that it kills are listed below it.
 
 import type { Mutant } from './find-mutants.ts'
 
-/** What fails on a mutant. */
+/** The test or failure that kills a mutant. */
 export type Killer =
   | { readonly kind: 'unit'; readonly file: string }
   | { readonly kind: 'fuzz'; readonly seed: number }
@@ -46,7 +46,7 @@ export function describeKiller(killer: Killer): string {
   }
 }
 
-/** Only of `mutants`: what is known of others is of no use any more. */
+/** Formats the killers of `mutants` only. Entries for other mutants are stale, and are dropped. */
 export function formatKillers(mutants: readonly Mutant[], killers: Killers): string {
   const keysOf = new Map<string, string[]>()
   for (const { key } of mutants) {

@@ -1,15 +1,15 @@
-// Proves that the tests would notice: takes a part of the source apart at every place where durability, recovery or agreement
-// is decided, found in the syntax tree so that none is forgotten, breaks one at a time in a copy, and runs that part's
-// tests on it, the file that killed it last time first. `targets.ts` says which parts, places and tests those are.
+// Mutation testing. Finds every place in the syntax tree that decides durability, recovery or consensus, mutates one at a time in a
+// copy of the source, and runs the target's tests, starting with the file that killed the mutant last time. `targets.ts` defines the
+// sources, mutations and tests.
 //
 //   node verify/mutants/main.ts [--target storage] [--seeds 400] [--jobs 2] [--only src/raft/] [--skip 40] [--new] [--write] [--list]
 //                               [--since COMMIT] [--sample N] [--sample-seed 1] [--prune]
 //
-// Prints one line per mutant. One that survives is a test that is missing, or changes nothing that can be seen: those
-// stand in `equivalent.ts` with the reason. `--write` puts what it found into the target's `killers-*.txt`; `--new` tries only
-// those of which that knows nothing; `--only` those whose path or key begins so. `--seeds` is for the fuzz.
-// `--since` selects the mutants that begin on a line that has changed since the commit. `--sample` tries only N of the selected
-// mutants, drawn by `--sample-seed`. `--prune` runs nothing, and drops the mutants that no longer exist from `killers-*.txt`.
+// Prints one line per mutant. A survivor reveals a missing test, unless it changes nothing observable and is listed in
+// `equivalent.ts` with the reason. `--write` saves the results in the target's `killers-*.txt`. `--new` tries only mutants that are
+// not in that file, and `--only` those whose path or key has the given prefix. `--seeds` applies to the fuzzer. `--since` selects the
+// mutants that begin on a line that has changed since the commit. `--sample` tries only N of the selected mutants, drawn by
+// `--sample-seed`. `--prune` runs nothing, and drops the mutants that no longer exist from `killers-*.txt`.
 
 import { writeFileSync } from 'node:fs'
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
@@ -27,10 +27,10 @@ import { selectFiles } from './select-files.ts'
 import { TARGETS, type Stage, type Target } from './targets.ts'
 
 const TEST = /\.test\.ts$/
-/** In the output of the test runner: the file of a test that failed. */
+/** Extracts the file of a failed test from the test runner's output. */
 const FAILED_TEST = /^not ok \d+ - .*\n[^]*?location: '.*\/([\w.-]+\.test\.ts):/m
 
-/** How much longer tests may take than they compute, where others use the machine too. */
+/** The allowed ratio of wall-clock time to CPU time, for a shared machine. */
 const WAITING_FACTOR = 10
 
 interface Verdict {
@@ -45,7 +45,7 @@ interface Failure {
   readonly text: string
 }
 
-/** A tree like the project's in which only what the target names are copies. */
+/** Creates a mirror of the project in which the target's folders are copies and everything else is a symlink. */
 async function makeTree(parent: string, name: string, { copies }: Target): Promise<string> {
   const tree = join(parent, name)
   await mkdir(join(tree, 'src'), { recursive: true })
@@ -87,7 +87,7 @@ async function tryMutant(tree: string, mutant: Mutant, effort: Effort): Promise<
   }
 }
 
-/** What killed it before, then stage by stage. Without one: whatever fails that any of the files is to be tried with. */
+/** Runs the mutant's previous killer, then each stage. Given a set of files instead, runs every stage that applies to them. */
 async function findFailure(
   tree: string,
   effort: Effort,
@@ -108,7 +108,7 @@ async function findFailure(
       continue
     }
     if (!paths.some((path) => stage.files?.test(path) ?? true)) continue
-    // Those beside the source first: they take no time, and mostly notice.
+    // Run the source file's own tests first, because they are fast and usually kill the mutant.
     const beside = mutant && (await runUnitTests(tree, stage, basename(mutant.path).replace(/\.ts$/, '.test.ts')))
     const failure = beside ?? (await runUnitTests(tree, stage))
     if (failure !== undefined) return failure
@@ -138,7 +138,7 @@ async function runFuzz(
   return { killer: { kind: 'fuzz', seed: Number(seed) }, text: message }
 }
 
-/** The stage's tests, or only those of the file named `only`, if it is of this stage. */
+/** Runs the stage's tests, or only the file named `only` if it belongs to this stage. */
 async function runUnitTests(
   tree: string,
   stage: Extract<Stage, { kind: 'unit' }>,
@@ -164,8 +164,8 @@ async function runUnitTests(
 }
 
 /**
- * `enough`: the output that need not be followed by more. The time is that of processors, so that a machine that is busy with
- * something else makes no test one that never ends.
+ * Runs a process, and stops it early once its output matches `enough`. The timeout counts CPU time, so that a busy machine does not
+ * make a test look hung.
  */
 async function run(
   tree: string,
@@ -249,7 +249,7 @@ async function main(): Promise<boolean> {
         verdicts.push(verdict)
         report(verdict)
         if (!values.write) continue
-        // After each, so that a run that is ended early leaves what it found; at once, since others write it too.
+        // Save after each mutant, so that an interrupted run keeps its results. The write is synchronous because workers share the file.
         killers.set(mutant.key, verdict.failure?.killer ?? { kind: 'nobody' })
         writeFileSync(killersFile, formatKillers(all, killers))
       }

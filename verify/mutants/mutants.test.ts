@@ -77,7 +77,7 @@ test('a diff selects the lines that it adds or replaces, and none for a deletion
   assert.deepEqual([...lines], ['a.ts:3', 'b.ts:1', 'b.ts:2'])
 })
 
-test('a sample depends on its seed, and one more mutant replaces at most one of it', () => {
+test('a sample depends on its seed, and adding a mutant replaces at most one sampled mutant', () => {
   const mutants = Array.from({ length: 500 }, (_, i) => ({ key: `mutant ${i}` }))
   const sample = sampleOf(mutants, { count: 50, seed: 1 })
   assert.equal(sample.length, 50)

@@ -1,33 +1,33 @@
-// What can be taken apart: which files, which places in them, and which tests are to notice.
+// The targets of mutation testing: the source files, the mutations applied to them, and the tests that must kill the mutants.
 
 import type { Selection } from './select-files.ts'
 import { EQUIVALENT_RAFT, EQUIVALENT_STORAGE } from './equivalent.ts'
 
-/** Which places of a source file are broken, and how. */
+/** Selects the mutations that are applied to a source file. */
 export interface Rules {
-  /** Calls that are left out, and, where they are awaited, not waited for. */
+  /** Calls to these functions are removed. An awaited call also gets a mutant that drops the `await`. */
   readonly calls: ReadonlySet<string>
-  /** Comparisons of these always or never hold. */
+  /** Comparisons that match this pattern are replaced by true and by false. */
   readonly comparisons: RegExp
-  /** So does every condition of an `if`, a `?:`, an `&&`, an `||` or a `!`. Loops end as they do. */
+  /** Whether each condition of an `if`, `?:`, `&&`, `||` or `!` is replaced by true and by false. Loop conditions are exempt. */
   readonly conditions: boolean
-  /** Assignments to fields, outside constructors, are left out. */
+  /** Whether assignments to fields are removed, except in constructors. */
   readonly assignments: boolean
-  /** Statements of these functions change places, two at a time. */
+  /** In these functions, pairs of statements are swapped. */
   readonly ordered: ReadonlySet<string>
-  /** A majority is one more or one fewer; the lesser or greater of two is the one or the other. */
+  /** Whether a majority is made off by one, and a minimum or maximum is replaced by each of its arguments. */
   readonly counts: boolean
 }
 
-/** Tests that are run together; the next stage comes once they have passed. */
+/** Tests that run together. The next stage runs only if they pass. */
 export type Stage =
   | {
       readonly kind: 'unit'
       readonly tests: readonly Selection[]
-      /** Only the tests whose title contains this; all if it is left out. */
+      /** If set, only tests whose title contains this text run. */
       readonly named?: string
       readonly environment?: Readonly<Record<string, string>>
-      /** Only for mutants of files with such paths; all if it is left out. */
+      /** If set, the stage runs only for mutants whose path matches. */
       readonly files?: RegExp
       readonly timeoutMs: number
     }
@@ -35,7 +35,7 @@ export type Stage =
 
 export interface Target {
   readonly sources: readonly Selection[]
-  /** What a mutated tree has as copies; the rest is links. */
+  /** The folders that are copied into a mutated tree. Everything else is symlinked. */
   readonly copies: readonly string[]
   readonly rules: Rules
   readonly stages: readonly Stage[]
@@ -43,11 +43,11 @@ export interface Target {
 }
 
 const STORAGE: Target = {
-  // Not what only prints a stopped store's files, or breaks them for a test.
+  // Excludes the code that only dumps a stopped store's files, or corrupts them for a test.
   sources: [{ folder: 'src/storage', only: /^(?!dump|recovery\/damage-journal)/ }],
   copies: ['src/storage', 'verify/storage'],
   rules: {
-    // Without them something is not on the disk when it must be, or is there when it must not, or is not checked.
+    // Without these calls, data is not durable in time, is not removed in time, or is not verified.
     calls: new Set([
       'sync',
       'writeDurably',
@@ -83,7 +83,7 @@ const STORAGE: Target = {
     ordered: new Set(),
     counts: false,
   },
-  // The unit tests take half a minute on a slow processor, a seed of the fuzz a tenth of a second.
+  // On a slow CPU the unit tests take half a minute, and one fuzzer seed takes a tenth of a second.
   stages: [
     { kind: 'unit', tests: [{ folder: 'src/storage', only: /^/ }], timeoutMs: 90_000 },
     { kind: 'fuzz', timeoutMs: 300_000 },
@@ -91,7 +91,7 @@ const STORAGE: Target = {
   equivalent: EQUIVALENT_STORAGE,
 }
 
-/** Not what only moves bytes between nodes. */
+/** Excludes the files that only carry bytes between nodes. */
 const PEERS = /^(?!(rpc|frame-kinds|methods)\.)[^/]+$/
 const REPLICATION = /^(?!(group\/(descriptor|group-codec|group-id)|options|observer)\.)/
 
@@ -173,8 +173,8 @@ const RAFT: Target = {
     ordered: new Set(['carryOut']),
     counts: true,
   },
-  // Each takes about a second, the last ten and more; a slow processor needs ten times as long. Consensus knows nothing of the groups
-  // on a node, whose tests rely on it.
+  // Each stage takes about a second and the last one ten or more, or ten times that on a slow CPU. The Raft core is independent of
+  // the replication layer, but that layer's tests depend on it.
   stages: [
     { kind: 'unit', tests: [{ folder: 'src/raft', only: /^(?!random)/ }], files: /^src\/raft\//, timeoutMs: 30_000 },
     {

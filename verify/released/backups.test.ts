@@ -31,7 +31,7 @@ test(
     const transactional = pieceOf(1, 2)
     putInt16(transactional.batches, ATTRIBUTES_AT, TRANSACTIONAL_BIT)
     await writeChunk(writer, [transactional])
-    // Also when the chunk is in an earlier page, and the newest ones are as it knows them.
+    // The backup is also refused if the chunk is in an earlier page and the newest pages are in the old format.
     for (let offset = 2; offset < 6; offset++) {
       const planned = open().then((backup) => backup.pieces(new Set([TOPIC_ID])))
       await assert.rejects(planned, /written by a later version of Chronik/)

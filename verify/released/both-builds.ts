@@ -1,4 +1,4 @@
-// The tables of `formats/` twice: over today's sources, and over those of a released build.
+// Loads the format tables of `formats/` twice: against the current sources, and against those of a released build.
 
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -14,7 +14,7 @@ export interface BothBuilds {
   readonly released: Tables
 }
 
-/** The names that exports had in released builds, by today's name. */
+/** Maps an export's current name to its name in released builds. */
 const FORMER_NAMES: Readonly<Record<string, string>> = { Rpc: 'Calls', DiskHealth: 'Fitness' }
 
 const SOURCE_IMPORT = /^import (type )?\{([^}]*)\} from '((?:\.\.\/)+src\/)([^']+)'$/gm
@@ -51,7 +51,7 @@ function modulesByExport(sources: string): Map<string, string[]> {
   return modules
 }
 
-/** Finds each imported value by its name, so that moving a module needs no change here. The path decides among namesakes. */
+/** Resolves each import by its name, so that moving a module needs no change here. The path disambiguates equal names. */
 function withReleasedImports(table: string, modules: ReadonlyMap<string, readonly string[]>): string {
   return table.replace(
     SOURCE_IMPORT,

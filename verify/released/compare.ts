@@ -1,12 +1,12 @@
-// What was noted of a fixture's records beside what is read now.
+// Compares the records noted in a fixture with those that are read now.
 
 import type { ConsumedRecord } from '../../src/client/consumer/consumer.ts'
 import { type Fixture, notedHeaders, type NotedRecord, textOf } from './fixture.ts'
 
 export interface Differences {
-  /** Acknowledged, and not there as it was. */
+  /** Acknowledged records that are missing or changed. */
   readonly missing: readonly NotedRecord[]
-  /** There, and never sent so. */
+  /** Records that were read but never produced in this form. */
   readonly strange: readonly NotedRecord[]
 }
 

@@ -1,4 +1,4 @@
-// What a cluster says of itself: topics, and the configs that were set.
+// Describes a cluster through the admin API: its topics, and the configs that were set explicitly.
 
 import { describeConfig } from '../../src/client/admin/configs.ts'
 import { listTopics } from '../../src/client/admin/topics.ts'
@@ -28,7 +28,7 @@ export async function describeCluster(
   }
   const brokerConfigs: Record<string, Configs> = { '': await configsOf(cluster, 'broker', '') }
   for (const { id, host, port } of nodes) {
-    // Each answers for itself alone.
+    // A node reports only its own configs.
     const itself = new Cluster(cluster.env, { bootstrap: [{ host, port }], homeFirst: true })
     brokerConfigs[id] = await configsOf(itself, 'broker', String(id))
     itself.close()
@@ -36,7 +36,7 @@ export async function describeCluster(
   return { clusterId: clusterId ?? '', topics, brokerConfigs }
 }
 
-/** Those that were set for it. */
+/** Returns the configs that were set explicitly on this resource. */
 async function configsOf(cluster: Cluster, type: 'topic' | 'broker', name: string): Promise<Configs> {
   const set = type === 'topic' ? 'topic' : name === '' ? 'default of all nodes' : 'node'
   const entries = await describeConfig(cluster, { type, name })

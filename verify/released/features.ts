@@ -66,7 +66,7 @@ export async function produceValue(cluster: Cluster, topic: string, text: string
   await producer.close()
 }
 
-/** A commit is answered before its markers are written. */
+/** Polls for the expected values, because a commit is acknowledged before its markers are written. */
 export async function untilValues(cluster: Cluster, topic: string, expected: readonly string[]): Promise<void> {
   const values = await waitFor(`the records of ${topic}`, TIMEOUT_MS, async () => {
     const read = await valuesOf(cluster, topic)
@@ -80,7 +80,7 @@ async function offsetsOf(cluster: Cluster, groupId: string): Promise<number[]> {
   return found.map(({ offset }) => offset)
 }
 
-/** Writes what the nodes checkpoint at their restart, and what the backup holds. */
+/** Writes the state that the nodes checkpoint when they restart, and that goes into the backup. */
 export async function fillFeatures(nodes: FeatureNodes, replicationFactor: number): Promise<void> {
   const { cluster } = nodes
   await createTopic(cluster, { name: TRANSACTIONAL, partitions: 1, replicationFactor })
@@ -107,7 +107,7 @@ export async function fillFeatures(nodes: FeatureNodes, replicationFactor: numbe
   await registry(nodes, 'DELETE /subjects/orders/versions/1')
 }
 
-/** Leaves a transaction open and a member in its group. The caller calls `abort` after the nodes have ended. */
+/** Leaves a transaction open and a member in its group. The caller calls `abort` after the nodes have stopped. */
 export async function beginFeatures(
   cluster: Cluster,
 ): Promise<{ readonly noted: NotedFeatures; readonly abort: () => void }> {
@@ -148,7 +148,7 @@ async function checkSchemas(nodes: FeatureNodes): Promise<void> {
   }
 }
 
-/** At the first start over a fixture: everything is as it was left, and the work that was in progress can be finished. */
+/** On the first start from a fixture, checks that all state is intact and finishes the work that was in progress. */
 export async function continueFeatures(nodes: FeatureNodes, noted: NotedFeatures, program: string): Promise<void> {
   const { cluster } = nodes
   assert.deepEqual([await offsetsOf(cluster, READERS), await offsetsOf(cluster, PIPELINE)], [[1], []])
@@ -173,7 +173,7 @@ export async function continueFeatures(nodes: FeatureNodes, noted: NotedFeatures
   await produceValue(cluster, LINKED, 'own')
 }
 
-/** At the second start: what `continueFeatures` did is there too. */
+/** On the second start, checks that the changes of `continueFeatures` have persisted too. */
 export async function checkContinued(nodes: FeatureNodes): Promise<void> {
   const { cluster } = nodes
   await untilValues(cluster, TRANSACTIONAL, ['a', 'b', 'c', 'open'])
@@ -185,7 +185,7 @@ export async function checkContinued(nodes: FeatureNodes): Promise<void> {
   await untilValues(cluster, LINKED, [...LINKED_VALUES, 'own'])
 }
 
-/** After a restore of the fixture's backup. */
+/** Checks the features' state after a restore of the fixture's backup. */
 export async function checkRestored(nodes: FeatureNodes): Promise<void> {
   const { cluster } = nodes
   await untilValues(cluster, TRANSACTIONAL, ['a', 'b', 'c'])

@@ -1,9 +1,9 @@
-// What lies in a fixture: the data directories of nodes of a released build as they were when the nodes ended, and beside them, to be
-// read by people too, what had been acknowledged until then. A fixture never changes; today's build opens each of them for ever.
+// A fixture holds the data directories that the nodes of a released build left behind, and a readable record of what they had
+// acknowledged. A fixture never changes, and every later build must be able to open it.
 //
-//   fixtures/RELEASE/KIND/data          the directories, one for each node, and perhaps a bucket and a backup, packed
-//   fixtures/RELEASE/KIND/state.json    topics, configs, groups and the like
-//   fixtures/RELEASE/KIND/records.jsonl one record a line
+//   fixtures/RELEASE/KIND/data          an archive of each node's directory, and possibly a bucket and a backup
+//   fixtures/RELEASE/KIND/state.json    topics, configs, groups and similar state
+//   fixtures/RELEASE/KIND/records.jsonl one record per line
 
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -18,17 +18,17 @@ import { pack, unpack } from './packing.ts'
 
 export const fixturesDirectory = path.join(import.meta.dirname, 'fixtures')
 
-/** Of the topics and groups that `features.ts` writes and checks. */
+/** The name prefix of the topics and groups that `features.ts` writes and checks. */
 export const FEATURE_PREFIX = 'feature.'
 export const HTTP_TOKEN = 'the-token-of-the-http-api-of-a-fixture'
 
-/** A record as a line holds it; bytes as `textOf` tells them. */
+/** One line of records.jsonl. Bytes are encoded by `textOf`. */
 export interface NotedRecord {
   readonly topic: string
   readonly partition: number
-  /** Null: it was sent and never answered, so it may be in the log or not. */
+  /** Null if the produce got no response, so the record may or may not be in the log. */
   readonly offset: number | null
-  /** Null with the offset: the log may have given it its own. */
+  /** Null if the offset is null, because the log may have assigned its own timestamp. */
   readonly timestampMs: number | null
   readonly key: string | null
   readonly value: string | null
@@ -40,18 +40,18 @@ export interface NotedTopic {
   readonly topicId: string
   readonly replicas: readonly (readonly number[])[]
   readonly logStarts: readonly number[]
-  /** What was set for it. */
+  /** The configs that were set explicitly on the topic. */
   readonly configs: Readonly<Record<string, string>>
 }
 
 export interface NotedGroup {
   readonly groupId: string
   readonly offsets: readonly CommittedOffset[]
-  /** Of a group that had one when the nodes ended. */
+  /** Set if the group had a member when the nodes stopped. */
   readonly member?: { readonly memberId: string; readonly generationId: number }
 }
 
-/** An idempotent producer's batch that was acknowledged: sent once more, it must get the same answer. */
+/** An acknowledged batch of an idempotent producer. Resending it must return the same offset. */
 export interface NotedBatch {
   readonly topic: string
   readonly partition: number
@@ -65,31 +65,31 @@ export interface NotedSecurity {
   readonly quotas: readonly ListedQuotas[]
 }
 
-/** What a fixture with a bucket and a backup holds besides (`stores.ts`). */
+/** The additional state of a fixture that has a bucket and a backup (`stores.ts`). */
 export interface NotedStores {
   readonly security: NotedSecurity
   /** The log end offsets at the time of the backup. */
   readonly backedUp: readonly CommittedOffset[]
 }
 
-/** What a fixture of level 14 or later holds besides (`features.ts`). */
+/** The additional state of a fixture of feature level 14 or later (`features.ts`). */
 export interface NotedFeatures {
   readonly openTransaction: ProducerIdentity
-  /** Of the group of the consumer protocol. */
+  /** The member of the group that uses the consumer protocol. */
   readonly member: OffsetCommitter
   readonly link: { readonly sourceClusterId: string; readonly sourceTopicId: string; readonly generation: number }
 }
 
 export interface NotedState {
-  /** The wall clock when the nodes ended: for whoever opens the fixture no time has passed, so that nothing in it expires. */
+  /** The wall clock time when the nodes stopped. Reopened nodes resume from this time, so that nothing in the fixture expires. */
   readonly endedMs: number
   readonly clusterId: string
   readonly nodes: readonly number[]
-  /** Those of `nodes` that are no founders. */
+  /** The nodes in `nodes` that joined after the cluster was formed. */
   readonly joined?: readonly number[]
   readonly draining: readonly number[]
   readonly topics: readonly NotedTopic[]
-  /** By node, or '' for all. */
+  /** By node id. The key '' holds the cluster-wide defaults. */
   readonly brokerConfigs: Readonly<Record<string, Readonly<Record<string, string>>>>
   readonly groups: readonly NotedGroup[]
   readonly batches: readonly NotedBatch[]
@@ -104,7 +104,7 @@ export interface Fixture {
 
 const TEXT_BYTES_MAX = 48
 
-/** Short text as it is, other bytes by their digest. It never changes, as the fixtures don't. */
+/** Returns short text unchanged, and a digest for other bytes. This encoding must never change, because fixtures store it. */
 export function textOf(bytes: Uint8Array | null): string | null {
   if (bytes === null) return null
   const text = Buffer.from(bytes).toString()
@@ -117,7 +117,7 @@ export function notedHeaders(headers: LogRecord['headers']): NotedRecord['header
   return headers.map(({ key, value }) => [textOf(key), textOf(value)] as const)
 }
 
-/** Fails where there is one. `data`: a directory with one for each node, named after it. */
+/** Throws if the fixture already exists. `data` is a directory with a subdirectory per node, named after its id. */
 export function writeFixture(directory: string, { state, records }: Fixture, data: string): void {
   if (existsSync(directory)) throw new Error(`${directory} is there, and fixtures never change`)
   const files = pack(data)
@@ -137,12 +137,12 @@ export function readFixture(directory: string): Fixture {
   }
 }
 
-/** Makes the directories of the fixture's nodes in `root`. */
+/** Extracts the data directories of the fixture's nodes into `root`. */
 export function unpackData(directory: string, root: string): void {
   unpack(readFileSync(path.join(directory, 'data')), root)
 }
 
-/** Those with plain records: not of internal topics, nor of the topics of `features.ts`. */
+/** Returns the partitions with plain records, which excludes internal topics and the topics of `features.ts`. */
 export function partitionsOf(state: Pick<NotedState, 'topics'>): { topic: string; partition: number }[] {
   return state.topics
     .filter(({ name }) => !name.startsWith('_') && !name.startsWith(FEATURE_PREFIX))

@@ -1,16 +1,17 @@
-// Nodes of today's build and of a released one work in one cluster, and either opens what the other left behind. So what today's build
-// writes while a released one is about is what that one writes, byte for byte, and each reads the other's. Compared are:
+// Nodes of the current build and of a released one run in the same cluster, and each opens the other's data. So in a mixed cluster
+// the current build must write exactly the bytes that the released one writes, and each must read the other's. These formats are
+// compared:
 //
-// - in a data directory: the journal's files, frames and records, checkpoint, snapshots, segment indexes, identity, replaced
-//   directories, the mark of a suspect (`formats/stored.ts`, `formats/directory.ts`); and directories as wholes, with all names;
-// - in logs: record batches and those that stand for removed ones, metadata records and snapshots, producer snapshots, the records of
-//   __consumer_offsets, descriptors of replicas (`formats/replicated.ts`);
-// - between nodes: the handshake with its proofs, what forms a cluster (`formats/meeting.ts`), frames, heartbeats and the status in them,
-//   the messages of groups, who lags (`formats/sent.ts`), and every call with its answer (`formats/commands.ts`, `formats/calls.ts`,
+// - in a data directory: journal files, frames and records, the checkpoint, snapshots, segment indexes, the identity, replaced
+//   directories, the suspect marker (`formats/stored.ts`, `formats/directory.ts`), and entire directories with their file names;
+// - in logs: record batches and placeholders for removed ones, metadata records and snapshots, producer snapshots, the records of
+//   __consumer_offsets, and replica descriptors (`formats/replicated.ts`);
+// - between nodes: the handshake and its proofs, cluster formation (`formats/meeting.ts`), frames, heartbeats and their status, Raft
+//   messages, lag reports (`formats/sent.ts`), and every RPC with its response (`formats/commands.ts`, `formats/calls.ts`,
 //   `formats/server-calls.ts`).
 //
-// A format that is not here is one in which a cluster of two builds may break. What came later and is written only once all nodes know
-// it has no place here.
+// A format that is missing here may break a mixed cluster unnoticed. Later formats, which are written only once all nodes support
+// them, do not belong here.
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
@@ -60,7 +61,7 @@ function compareFormats({ today, released }: BothBuilds): void {
 
 function compareCalls(release: Release, { today, released }: BothBuilds): void {
   for (const [i, { name, heard, learned }] of today.conversations.entries()) {
-    test(`call: ${name}`, async () => {
+    test(`RPC: ${name}`, async () => {
       const expected = await talk(released, released, i)
       assert.deepEqual(plain(expected.heard), plain(heard))
       assert.deepEqual(plain(expected.learned), plain(learned))
@@ -70,14 +71,14 @@ function compareCalls(release: Release, { today, released }: BothBuilds): void {
     })
   }
   if (release !== FIRST_RELEASE) return
-  test('every call is among them', () => {
+  test('every RPC is covered', () => {
     const tried = ['CONTROLLER', ...today.conversations.flatMap(({ methods }) => methods)]
     assert.deepEqual(tried.toSorted(), Object.keys(released.CallMethod).toSorted())
   })
 }
 
 function compareDirectories({ today, released }: BothBuilds): void {
-  test('a whole data directory', async () => {
+  test('an entire data directory', async () => {
     const left = (writer: Tables, reader: Tables): Promise<unknown> => {
       const simulation = new Simulation(1)
       const host = simulation.host('node')
@@ -94,15 +95,15 @@ function compareDirectories({ today, released }: BothBuilds): void {
   })
 }
 
-/** Those that a released build knows mean the same for ever. */
+/** A frame or RPC number that a released build knows must never change its meaning. */
 function compareNumbers({ today, released }: BothBuilds): void {
-  test('numbers of frames and calls', () => {
+  test('frame and RPC numbers', () => {
     assert.deepEqual({ ...today.FrameKind, ...released.FrameKind }, today.FrameKind)
     assert.deepEqual({ ...today.CallMethod, ...released.CallMethod }, today.CallMethod)
   })
 }
 
-/** What can be set with one build, the other finds in the metadata, and can read it. */
+/** Any config value that one build accepts must be readable by the other when it finds it in the metadata. */
 function compareConfigs(release: Release, { today, released }: BothBuilds): void {
   const numbers = [-(2 ** 40), -2, -1, 0, 1, 2, 100, 2 ** 20, 2 ** 31 - 1, 2 ** 40].map(String)
   const words = ['', 'true', 'false', 'delete', 'compact', 'delete,compact', 'CreateTime']
@@ -119,7 +120,7 @@ function compareConfigs(release: Release, { today, released }: BothBuilds): void
       [today, released],
       [released, today],
     ] as const) {
-      test(`every value of a ${kind} that ${setting === today ? "today's" : 'the released'} build takes`, () => {
+      test(`every value of a ${kind} that ${setting === today ? "today's" : 'the released'} build accepts`, () => {
         for (const name of setting.configs.names(kind)) {
           for (const text of texts) {
             if (setting.configs.settingProblem(kind, name, text) !== undefined) continue

@@ -1,6 +1,7 @@
-// The data directories of a cluster at feature level 12 open for ever. Node 1 founded it, node 2 joined, and node 3 joined and was removed.
-// They hold schemas, a partition that moved before a checkpoint, one that moved after it, and one in a joint epoch when both were killed.
-// `CHRONIK_WRITE_FIXTURE=1` writes the fixture if it is missing; that needs a build whose highest level is 12.
+// Data directories of feature level 12 must always open. Node 1 founded the cluster, node 2 joined, and node 3 joined and was
+// removed. They hold schemas and three reassigned partitions: one moved before a checkpoint, one after it, and one was in a joint
+// epoch when both nodes were killed.
+// `CHRONIK_WRITE_FIXTURE=1` writes the fixture if it is missing, which needs a build whose highest level is 12.
 
 import assert from 'node:assert/strict'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'

@@ -1,5 +1,6 @@
-// The data directory of a node at feature level 10 opens for ever: with committed, aborted and open transactions, a group of the consumer
-// protocol, and a share group. The node was stopped once, so that it has snapshots, and then killed, so that it has a journal to replay.
+// A data directory of feature level 10 must always open. It holds committed, aborted and open transactions, a group of the consumer
+// protocol, and a share group. The node was stopped once, so that it has snapshots, and then killed, so that it has a journal to
+// replay.
 // `CHRONIK_WRITE_FIXTURE=1` writes the fixture if it is missing.
 
 import assert from 'node:assert/strict'
@@ -36,9 +37,9 @@ const WORKERS = { groupId: 'workers', topics: ['t'] }
 const WORKERS_CONFIG = { type: 'group', name: 'workers' } as const
 
 interface NotedState {
-  /** In simulated time. */
+  /** The simulated time at which the node was killed. */
   readonly endedMs: number
-  /** Of the transaction that is open. */
+  /** The producer of the open transaction. */
   readonly open: ProducerIdentity
   readonly member: OffsetCommitter
 }

@@ -37,11 +37,11 @@ const rpcs = await definedRpcs()
 
 const isJson = (bytes: Uint8Array): boolean => /^[[{]/.test(String.fromCharCode(bytes[0] ?? 0)) && isUtf8(bytes)
 
-/** JSON as it is, and anything else in hex. */
+/** Returns JSON unchanged, and any other bytes as hex. */
 const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString(isJson(bytes) ? 'utf8' : 'hex')
 
 for (const [name, sample] of samples) {
-  test(`${name} keeps its bytes`, async () => {
+  test(`${name} matches its byte fixture`, async () => {
     const written = (await sample()).map(textOf)
     assert.ok(written.length > 0)
     if (fixtures[name] === undefined && process.env['CHRONIK_WRITE_FIXTURE'] === 'messages') {
@@ -85,7 +85,7 @@ function checkJson(body: Uint8Array, decode: (bytes: Uint8Array) => unknown): vo
   if (!isJson(body)) return
   const parsed: unknown = JSON.parse(textOf(body))
   const isObject = (value: unknown): value is object => value?.constructor === Object
-  /** Decodes the body after `change` has seen each of its values, outermost first. */
+  /** Applies `change` to each value of the body, outermost first, and decodes the result. */
   const decodeChanged = (change: (value: unknown) => unknown): unknown =>
     decode(Buffer.from(JSON.stringify(parsed, (_key, value: unknown) => change(value))))
   let count = 0

@@ -1,4 +1,4 @@
-// Sends records and notes what became of each, for a fixture.
+// Produces records for a fixture, and notes the outcome of each.
 
 import type { Cluster } from '../../src/client/cluster.ts'
 import { throwIfError } from '../../src/client/client-error.ts'
@@ -15,7 +15,7 @@ import { dataRecordsIn } from '../../src/records/read.ts'
 import { fromLeader } from '../../src/chaos/clients/reading.ts'
 import { type NotedBatch, notedHeaders, type NotedRecord, textOf } from './fixture.ts'
 
-/** Later versions name topics by id. */
+/** Later Produce versions identify topics by id. */
 const PRODUCE_VERSION_MAX = 12
 const ANSWER_MS_MAX = 10_000
 
@@ -31,7 +31,7 @@ export class Notes {
     this.#cluster = cluster
   }
 
-  /** By place; those that were never answered are last. */
+  /** Sorted by topic, partition and offset. Unacknowledged records come last in their partition. */
   get records(): NotedRecord[] {
     const place = ({ topic, partition, offset }: NotedRecord): string =>
       `${topic} ${partition} ${String(offset ?? Infinity).padStart(10, '0')}`
@@ -48,7 +48,7 @@ export class Notes {
     return producer
   }
 
-  /** Resolves when it is known what became of it. */
+  /** Sends the record, and resolves once its outcome is noted. */
   async send(producer: Producer, record: PlacedRecord): Promise<void> {
     const { topic, partition, headers = [] } = record
     const noted = {
@@ -69,7 +69,7 @@ export class Notes {
     }
   }
 
-  /** The first batch of an idempotent producer of its own, kept as it was sent. */
+  /** Sends the first batch of a new idempotent producer, and keeps its exact bytes. */
   async sendBatch(topic: string, values: readonly string[]): Promise<void> {
     const connection = await this.#cluster.anyConnection()
     const identity = await connection.request(initProducerId, () => ({
@@ -96,21 +96,21 @@ export class Notes {
     }
   }
 
-  /** The topic is gone, and what was in it. */
+  /** Drops the notes of a deleted topic. */
   forget(topic: string): void {
     this.#records = this.#records.filter((record) => record.topic !== topic)
     this.#batches = this.#batches.filter((batch) => batch.topic !== topic)
   }
 
-  /** What was not answered until now never is. */
+  /** Aborts the producers. Records without a response so far stay unacknowledged. */
   abort(): void {
     for (const producer of this.#producers) producer.abort()
   }
 }
 
 /**
- * An idempotent producer's batch, to whoever leads the partition, until it is taken; resolves with the offset that it has. Throws
- * KafkaError, RequestError.
+ * Sends an idempotent producer's batch unchanged to the partition's leader, and retries until it is accepted. Resolves with its base
+ * offset. Throws KafkaError or RequestError.
  */
 export function sendAsItIs(
   cluster: Cluster,

@@ -1,7 +1,7 @@
-// Data of released builds opens for ever: today's nodes start over what those of a released build left behind when they were killed
-// under load, or stopped, and everything that was acknowledged is there. Then they write on, stop, and open it once more. Where a
-// fixture has a bucket, its tiered records are read from there, and its backup is restored. Where it has open transactions,
-// groups, schemas and a link, they continue (`features.ts`).
+// Data of released builds must always open. Current nodes start on the directories that released nodes left when they were stopped,
+// or killed under load, and must serve everything that was acknowledged. Then they write more, stop, and open the data again. If a
+// fixture has a bucket, its tiered records are read and its backup is restored. Its open transactions, groups, schemas and link must
+// continue to work (`features.ts`).
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
@@ -45,7 +45,7 @@ const kinds = readdirSync(fixturesDirectory).flatMap((release) =>
 const NODES_MAX = 4
 const firstPort = await freePorts(NODES_MAX * kinds.length)
 
-describe('data of released builds opens with everything in it', () => {
+describe('data of released builds opens without loss', () => {
   kinds.forEach((kind, i) => {
     test(kind, { timeout: 300_000 }, () => open(path.join(fixturesDirectory, kind), firstPort + NODES_MAX * i))
   })
@@ -80,7 +80,7 @@ async function open(directory: string, raftPort: number): Promise<void> {
   }
 }
 
-/** Does something with today's nodes once all that is to be there was found. */
+/** Starts current nodes on the fixture, checks that all expected data is there, and runs `then`. */
 async function started<T>(place: NodesPlace, fixture: Fixture, then: (nodes: Reopened) => Promise<T>): Promise<T> {
   const nodes = await Reopened.start(
     place,
@@ -141,7 +141,7 @@ async function checkBackup(place: NodesPlace, { state, records }: Fixture, store
   }
 }
 
-/** Its offsets are there, and it goes on from them: its member as if nothing had happened, or a new one. */
+/** Checks the group's committed offsets, and that its existing member, or a new one, resumes from them. */
 async function checkGroup(cluster: Cluster, { groupId, offsets, member }: NotedGroup): Promise<void> {
   const coordinator = new Coordinator(cluster, groupId)
   const committed = await fetchCommitted(coordinator, groupId, null, ANSWER_MS_MAX)
@@ -157,7 +157,7 @@ async function checkGroup(cluster: Cluster, { groupId, offsets, member }: NotedG
     groupId,
     topics,
     autoCommitMs: undefined,
-    // Where the coordinator moves just when it leaves, the next one waits until its session ends.
+    // If the coordinator moves just as the member leaves, the new coordinator waits for the session to expire.
     sessionTimeoutMs: SESSION_MS_MIN,
   })
   const firsts = new Map<string, number>()
@@ -174,7 +174,7 @@ async function checkGroup(cluster: Cluster, { groupId, offsets, member }: NotedG
   await consumer.close()
 }
 
-/** A record more in each partition. */
+/** Produces one more record to each partition. */
 async function writeOn(cluster: Cluster, fixture: Fixture): Promise<Fixture['records']> {
   const notes = new Notes(cluster)
   const producer = notes.producer()

@@ -1,25 +1,25 @@
-// A tree of files as few bytes. Data directories are mostly zeros, written ahead, and the nodes of a cluster hold much the same.
+// A compact archive format for a tree of files. Data directories consist mostly of preallocated zeros, and replicas are nearly equal.
 //
-//   Brotli of: JSON with what there is, a line feed, then the bytes of the files in that order, without the zeros at their ends.
+//   Brotli of: a JSON list of entries, a line feed, then the files' bytes in that order, without their trailing zeros.
 
 import { mkdirSync, readdirSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib'
 
 interface Entry {
-  /** With `/`. */
+  /** The relative path, with `/` as the separator. */
   readonly name: string
-  /** Absent: a directory. */
+  /** Absent for a directory. */
   readonly file?: {
     readonly size: number
-    /** After them there are only zeros. */
+    /** The number of stored bytes. The rest of the file is zeros. */
     readonly bytes: number
   }
 }
 
 export interface PackedFile {
   readonly name: string
-  /** Absent: a directory. */
+  /** Absent for a directory. */
   readonly content?: Uint8Array
 }
 
@@ -50,7 +50,7 @@ export function packFiles(files: readonly PackedFile[]): Uint8Array {
   })
 }
 
-/** `root` is made where it is missing. */
+/** Extracts the archive into `root`, which is created if it is missing. */
 export function unpack(packed: Uint8Array, root: string): void {
   mkdirSync(root, { recursive: true })
   for (const { name, file, content } of entriesIn(packed)) {
@@ -64,14 +64,14 @@ export function unpack(packed: Uint8Array, root: string): void {
   }
 }
 
-/** Without the directories. */
+/** Yields the archive's files, and skips its directories. */
 export function* unpackFiles(packed: Uint8Array): Generator<Required<PackedFile>> {
   for (const { name, file, content } of entriesIn(packed)) {
     if (file !== undefined) yield { name, content: Buffer.concat([content], file.size) }
   }
 }
 
-/** `content` lacks the zeros at its end. */
+/** Yields the archive's entries. `content` omits the file's trailing zeros. */
 function* entriesIn(packed: Uint8Array): Generator<Entry & { readonly content: Uint8Array }> {
   const all = brotliDecompressSync(packed)
   const head = all.indexOf('\n')

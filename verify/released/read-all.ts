@@ -1,4 +1,4 @@
-// Reads what there is in some partitions, from the first record to the last that is committed now.
+// Reads partitions from their first record up to their current high watermark.
 
 import { waitFor } from '../../harness/wait.ts'
 import type { Cluster } from '../../src/client/cluster.ts'

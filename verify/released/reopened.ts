@@ -1,4 +1,4 @@
-// Today's nodes over the data of a fixture, in this process and in the time in which the fixture's nodes ended.
+// Runs current nodes on a fixture's data, in this process, with the clock set to the time when the fixture's nodes stopped.
 
 import path from 'node:path'
 import { Cluster } from '../../src/client/cluster.ts'
@@ -8,16 +8,16 @@ import { Chronik } from '../../src/server/chronik.ts'
 import type { NotedState } from './fixture.ts'
 
 export interface NodesPlace {
-  /** With a directory for each node, named after it. */
+  /** The directory that holds each node's data directory, named after its id. */
   readonly root: string
-  /** That of the first node; the others have the next ones. */
+  /** The first node's Raft port. The other nodes use the following ports. */
   readonly raftPort: number
 }
 
 export class Reopened {
   readonly cluster: Cluster
   readonly #nodes: readonly Chronik[]
-  /** Errors that the nodes logged: none where all is well. */
+  /** The errors that the nodes logged. A healthy run has none. */
   readonly complaints: readonly string[]
 
   private constructor(env: Env, nodes: readonly Chronik[], complaints: readonly string[]) {
@@ -27,7 +27,7 @@ export class Reopened {
     this.complaints = complaints
   }
 
-  /** The nodes have other addresses than they had. */
+  /** Starts the nodes, on different addresses than they had when the fixture was written. */
   static async start(
     { root, raftPort }: NodesPlace,
     { nodes, joined = [], endedMs }: Pick<NotedState, 'nodes' | 'joined' | 'endedMs'>,
@@ -49,7 +49,7 @@ export class Reopened {
         ...(nodes.length > 1 ? { cluster: peers.includes(raft) ? { raft, peers } : { raft, join: peers } } : {}),
         http: { host: '127.0.0.1', port: 0 },
         config: { 'group.initial.rebalance.delay.ms': '0', ...config },
-        // Larger ones take their time to be written ahead.
+        // Larger journal files are slow to preallocate.
         storage: { journalFileBytes: 1 << 20 },
       }),
     )
@@ -64,7 +64,7 @@ export class Reopened {
     return `127.0.0.1:${this.#nodes[0]?.http?.port}`
   }
 
-  /** Nodes that are to lead nothing. */
+  /** The ids of the nodes that are drained of leaderships. */
   get draining(): number[] {
     const [first] = this.#nodes
     const views = first?.admin.view().nodes ?? []

@@ -1,4 +1,4 @@
-// A node that waits until the others can do without it, beside nodes of the released build, which know nothing of that.
+// Tests a node that delays its shutdown until the others can do without it, among released nodes that do not support this.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -13,7 +13,7 @@ const skip = process.env['CI'] !== 'true' && missing
 const WAIT_MS = 60_000
 const PEERS = [1, 2, 3].map((nodeId) => ({ nodeId, host: `node-${nodeId}`, port: 9192 }))
 
-test('it waits for them, and goes when they are back; they go when they are told', { skip }, async () => {
+test('a stopping node waits until released nodes are back, while released nodes stop at once', { skip }, async () => {
   assert.equal(missing, undefined)
   const products = await loadProducts(FIRST_RELEASE)
   const simulation = new Simulation(1)
@@ -32,7 +32,7 @@ test('it waits for them, and goes when they are back; they go when they are told
   }
   const pass = (ms: number) => simulation.run({ untilMs: simulation.nowMs + ms })
   const end = (id: number): void => simulation.host(`node-${id}`).kill()
-  /** How long it took, in ms; undefined: it still waits. */
+  /** Begins the node's shutdown. `ms` becomes its duration, and is undefined while the node still waits. */
   const leave = (id: number): { ms: number | undefined } => {
     const sinceMs = simulation.nowMs
     const left: { ms: number | undefined } = { ms: undefined }
@@ -48,10 +48,10 @@ test('it waits for them, and goes when they are back; they go when they are told
   await pass(10_000)
   assert.equal(waits.ms, undefined)
   await simulation.settle(start(1, 'released'), { withinMs: 20_000 })
-  // They don't say whom they reach, so a node that is back is given time to connect to them.
+  // Released nodes don't report which peers they reach, so a restarted node is given time to connect to them.
   await pass(12_000)
   assert.ok(waits.ms !== undefined)
-  // Node 3 comes back, and all are told: the released ones go, and it does not wait for them.
+  // Node 3 returns, and all nodes are stopped. The released ones exit at once, and the current one does not wait for them.
   end(3)
   await simulation.settle(start(3, 'today'), { withinMs: 20_000 })
   await pass(3_000)

@@ -1,4 +1,4 @@
-// The part of a fixture that lies in object stores: the bucket of a tiered topic, and a backup of the whole cluster. Both are directory
+// The part of a fixture that is in object stores: the bucket of a tiered topic, and a backup of the cluster. Both are directory
 // stores, packed beside the nodes' data directories.
 
 import { writeFileSync } from 'node:fs'
@@ -16,7 +16,7 @@ import type { Notes } from './notes.ts'
 
 export const TIERED_TOPIC = 'tiered'
 
-/** On a resource that nobody uses, so that the fixture's anonymous clients may do everything else. */
+/** An ACL on an unused resource, so that the fixture's anonymous clients keep access to everything else. */
 const ACL: AclBinding = {
   resourceType: AclResource.topic,
   resourceName: 'billing.',
@@ -43,7 +43,7 @@ export function backupArguments(root: string): string[] {
   return ['--store', backupIn(root), '--key-file', keyFile]
 }
 
-/** A tiered topic with several closed segments, a user, an ACL and a quota. */
+/** Creates a tiered topic with several closed segments, a user, an ACL and a quota. */
 export async function fillStores(cluster: Cluster, notes: Notes, replicas: number): Promise<void> {
   const configs = {
     'remote.storage.enable': 'true',

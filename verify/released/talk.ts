@@ -1,4 +1,4 @@
-// Node 1 of one build calls nodes of another, and everything that either says is kept.
+// Runs an RPC conversation in which node 1 of one build calls nodes of another, and records every frame.
 
 import { asNodeId, type NodeId } from '../../src/base/brand.ts'
 import { FakeClock } from '../../src/env/testing/fake-clock.ts'
@@ -11,12 +11,12 @@ const FRAMES_MAX = 100
 export interface Talk {
   /** Frames, in the order in which they were sent. */
   readonly said: readonly Uint8Array[]
-  /** What those who were asked understood. */
+  /** The requests as the serving nodes decoded them. */
   readonly heard: readonly unknown[]
   readonly learned: unknown
 }
 
-/** `which`: by its place among the conversations. */
+/** Runs the conversation with the index `which`. */
 export async function talk(asking: Tables, serving: Tables, which: number): Promise<Talk> {
   const said: Uint8Array[] = []
   const heard: unknown[] = []
@@ -26,7 +26,7 @@ export async function talk(asking: Tables, serving: Tables, which: number): Prom
     const frame = Buffer.concat(chunks)
     said.push(frame)
     if (said.length > FRAMES_MAX) {
-      // Whoever does not understand asks again, for ever.
+      // A caller that can't decode the response would retry forever.
       endless.reject(new Error(`no end after ${FRAMES_MAX} frames`))
       return true
     }

@@ -1,5 +1,5 @@
-// The data directory of a node at feature level 15 opens for ever: with linked batches whose headers have timestamps outside the safe
-// integers. The node was stopped once, so that some are in segments, and then killed, so that the others are in the journal.
+// A data directory of feature level 15 must always open. It holds linked batches whose header timestamps exceed the safe integer
+// range. The node was stopped once, so that some are in segments, and then killed, so that the others are in the journal.
 // `CHRONIK_WRITE_FIXTURE=1` writes the fixture if it is missing.
 
 import assert from 'node:assert/strict'

@@ -1,4 +1,4 @@
-// What the nodes of a fixture are made to hold: of each kind of thing that they keep some, through the public protocol.
+// The workload that fills a fixture's nodes with every kind of persistent state, through the Kafka protocol.
 
 import { waitFor } from '../../harness/wait.ts'
 import { alterConfig } from '../../src/client/admin/configs.ts'
@@ -21,16 +21,16 @@ const COMPACTED = 'latest'
 export const SPREAD = 'orders.v1'
 const LONE = 'lone'
 const LARGE = 'large'
-/** Larger than what goes through the journal. */
+/** Large enough to bypass the journal. */
 const LARGE_BYTES = 300_000
 const KEYS = 8
-/** As brokers allow them by default. */
+/** The brokers' default limits for session timeouts. */
 const SESSION_MS_MIN = 6_000
 const SESSION_MS_MAX = 1_800_000
 
 const bytes = (text: string): Uint8Array => Buffer.from(text)
 
-/** Topics of all kinds with some records, changed configs, something deleted. */
+/** Creates topics of every kind with some records, changes configs, and deletes some data. */
 export async function fill(cluster: Cluster, notes: Notes, nodes: readonly number[]): Promise<void> {
   const everywhere = { partitions: 1, replicationFactor: nodes.length }
   await createTopic(cluster, { ...everywhere, name: SPREAD, partitions: 2 })
@@ -70,7 +70,7 @@ async function changeConfigs(cluster: Cluster, nodes: readonly number[]): Promis
   await alterConfig(cluster, { type: 'broker', name: last }, { 'log.index.interval.bytes': '2048' })
 }
 
-/** Each codec; keys, values and headers that are there, empty, null, long, and no text. */
+/** Writes with every codec, and with keys, values and headers that are null, empty, short, long or binary. */
 async function writeAllForms(notes: Notes): Promise<void> {
   const binary = Uint8Array.from({ length: 256 }, (_, i) => i)
   const forms = [null, bytes(''), bytes('some text'), bytes('long '.repeat(50)), binary]
@@ -91,7 +91,7 @@ async function writeAllForms(notes: Notes): Promise<void> {
   }
 }
 
-/** More than a segment of the same keys over and over; in the end some of them are deleted. */
+/** Overwrites the same keys until more than a segment is filled. The last round writes tombstones for some of them. */
 async function writeKeys(notes: Notes, rounds: number): Promise<void> {
   const producer = notes.producer()
   for (let round = 0; round < rounds; round++) {
@@ -108,7 +108,7 @@ async function writeKeys(notes: Notes, rounds: number): Promise<void> {
   await producer.close()
 }
 
-/** Resolves when the first segments of the compacted topic are written anew. */
+/** Resolves when the first segments of the compacted topic have been compacted. */
 export async function untilCompacted(cluster: Cluster): Promise<void> {
   const isCompacted = async (): Promise<boolean> => {
     const [first] = await readAll(cluster, [{ topic: COMPACTED, partition: 0 }])
@@ -117,7 +117,7 @@ export async function untilCompacted(cluster: Cluster): Promise<void> {
   await waitFor('compaction', WAIT_MS_MAX, isCompacted, 200)
 }
 
-/** Small records everywhere and now and then a large one, until `signal` says so; resolves once each is answered or given up. */
+/** Produces small records, and occasionally a large one, until `signal` aborts. Resolves once each is acknowledged or abandoned. */
 export async function load(notes: Notes, signal: AbortSignal): Promise<void> {
   const producer: Producer = notes.producer({ lingerMs: 0, batchBytes: 4096 })
   const sent: Promise<void>[] = []
@@ -135,7 +135,7 @@ export async function load(notes: Notes, signal: AbortSignal): Promise<void> {
   await Promise.all(sent)
 }
 
-/** A group whose members have left, and one with a member, which the caller ends; one that was deleted. */
+/** Creates an empty group, a deleted group, and a group with a live member, which the caller must close. */
 export async function formGroups(
   cluster: Cluster,
 ): Promise<{ readonly groups: readonly NotedGroup[]; readonly member: GroupConsumer }> {
@@ -154,7 +154,7 @@ export async function formGroups(
   }
   for (const groupId of ['left', 'deleted']) {
     await (await open(groupId, SESSION_MS_MIN)).close()
-    // Where the coordinator moves just then it does not hear of it, and the member stays until its session ends.
+    // If the coordinator moves just then, it misses the LeaveGroup, and the member stays until its session expires.
     await waitFor(
       'an empty group',
       WAIT_MS_MAX,

@@ -1,5 +1,5 @@
 // Writes the fixtures of a released build, with real processes of that build: `node verify/released/write-fixtures.ts VERSION`.
-// Where they are there already it fails, since a fixture never changes.
+// It fails if they already exist, because a fixture never changes.
 
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -42,7 +42,7 @@ const KINDS: readonly Kind[] = [
   { name: 'alone-stopped', nodes: [1], end: 'stopped' },
 ]
 
-/** Small and soon, so that little has to be written for all of it to happen. */
+/** Small limits and short intervals, so that little data is enough to trigger snapshots and compaction. */
 const SETTINGS = [
   'offsets.topic.num.partitions=2',
   'group.initial.rebalance.delay.ms=0',
@@ -152,7 +152,7 @@ class Nodes {
     await Promise.all(this.#servers.map(what))
   }
 
-  /** Killed, and back soon after: what it led is led by others in a later epoch, and its log may end otherwise than theirs. */
+  /** Kills and soon restarts the first node, so that its partitions get new leaders and epochs, and its log may diverge. */
   async killFirst(): Promise<void> {
     const [first] = this.#servers
     await first?.kill()
@@ -184,7 +184,7 @@ class Nodes {
   }
 }
 
-/** While nobody writes. */
+/** Backs up the cluster and notes its end offsets. No client may write meanwhile. */
 async function noteStores(nodes: Nodes, cluster: Cluster, root: string): Promise<NotedStores> {
   await nodes.untilTiered()
   await nodes.backUp(root)
@@ -223,7 +223,7 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
       await nodes.join()
       await nodes.move(SPREAD)
     }
-    // A stop leaves everything in segments, which can then be compacted.
+    // A clean stop flushes everything to segments, which can then be compacted.
     await nodes.all((server) => server.stop())
     await nodes.all((server) => server.start())
     await untilCompacted(cluster)
@@ -248,7 +248,7 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
     member.abort()
     features?.abort()
     done.abort()
-    // Answers that were on their way count.
+    // Wait for the responses that were still in flight, because they count as acknowledgements.
     await sleep(200)
     notes.abort()
     await loading
@@ -266,7 +266,7 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
   }
 }
 
-/** The data directories of the nodes that have ended, by their ids, and the object stores. */
+/** Moves the stopped nodes' data directories, named by id, and the object stores into one directory, and returns it. */
 function gathered(root: string, ids: readonly number[]): string {
   const all = path.join(root, 'all')
   mkdirSync(all)

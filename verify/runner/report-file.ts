@@ -6,7 +6,7 @@ import path from 'node:path'
 import { formatReport, parseReport, type Row, rowOf, type Step, withRow } from './report.ts'
 
 export interface ReportFileOptions {
-  /** Of the git checkout. */
+  /** The root of the git checkout. */
   readonly root: string
   readonly file: string
   /** Every command of every part. */
@@ -32,7 +32,7 @@ export class ReportFile {
     return row?.result === 'passed' && this.#isCurrent(row.commit) ? row : undefined
   }
 
-  /** False if the sources have changed since the command began. Reads the file again, so that several runs can share it. */
+  /** Saves the row, or returns false if the sources changed since the command began. Rereads the file, so that runs can share it. */
   record(row: Row): boolean {
     if (!this.#isCurrent(row.commit)) return false
     const rows = this.#read()
@@ -51,7 +51,7 @@ export class ReportFile {
     return existsSync(file) ? parseReport(readFileSync(file, 'utf8')) : []
   }
 
-  /** The report itself may differ, so that committing it keeps its results valid. */
+  /** Whether the checkout matches the commit. The report itself may differ, so that committing it keeps its results valid. */
   #isCurrent(commit: string): boolean {
     const { root, file } = this.#options
     const report = path.relative(root, file)
@@ -62,7 +62,7 @@ export class ReportFile {
     )
   }
 
-  /** Undefined if git fails: it is not installed, this is no checkout, or the commit is unknown. */
+  /** Returns git's output, or undefined if git is not installed, this is not a checkout, or the commit is unknown. */
   #git(...args: string[]): string | undefined {
     const { status, stdout } = spawnSync('git', args, { cwd: this.#options.root, encoding: 'utf8' })
     return status === 0 ? stdout.trim() : undefined

@@ -1,4 +1,4 @@
-// Runs one command of a part, passes its output on, and says how it ended.
+// Runs one command of a verify part, forwards its output, and returns its outcome.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

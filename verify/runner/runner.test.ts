@@ -33,7 +33,7 @@ function checkout(t: TestContext) {
   return { report, record, write, commit, text: () => readFileSync(file, 'utf8') }
 }
 
-test('a pass counts while only the report changes, and not for other sources', (t) => {
+test('a pass stays valid if only the report changes, but not if the sources change', (t) => {
   const { report, record, write, commit, text } = checkout(t)
   const verified = report.cleanCommit()!
   assert.ok(record(FIRST, 'passed'))

@@ -16,7 +16,7 @@ const BOUNDS =
   )
 const ajv = createAjv(7)
 
-/** Whether the seed's pair differs and is compatible. Throws if Ajv finds a value that contradicts the verdict. */
+/** Returns whether the seed's two schemas differ and are compatible. Throws if Ajv finds a value that contradicts the verdict. */
 export function checkJsonSchemaVerdict(seed: number): boolean {
   const random = new Prng(`json verdicts ${seed}`)
   const original = randomSchema(random, 0)

@@ -14,7 +14,7 @@ import { RELEASE_0_2 } from '../../harness/released/releases.ts'
 const options = { timeout: 900_000 }
 const RECORDS = ['a', 'b', 'c', 'd']
 
-/** Commands go to machine 1. */
+/** Sets up the machines of a test. CLI commands are sent to machine 1. */
 async function shardedMachines(t: TestContext) {
   const { root, ports, at, launch, start, runOn } = await machines(t, '--stop-with-stdin')
   const run = (line: string, input?: string) => runOn(1, line, input)
@@ -69,7 +69,7 @@ test('a single machine survives crashes, and goes back to one node', options, as
 })
 
 test(
-  'a node of the last release gets shards, and is restored to others',
+  'a node of the last release gets shards, and its backup is restored to new shards',
   { ...options, skip: whyMissing() },
   async (t) => {
     const { root, start, run, status, fill, checkRecords } = await shardedMachines(t)
@@ -86,7 +86,7 @@ test(
     )
     mkdirSync(`${root}/backup`)
     await run(`backup --once --store ${root}/backup`)
-    // As a terminal and systemd do.
+    // Signal every shard process, as a terminal and systemd do.
     for (const pid of shardPids(machine)) process.kill(pid, 'SIGTERM')
     assert.equal((await machine.stop()).code, 0, machine.output)
     await start(1, '--shards 2 --reset --yes').ready()
@@ -95,7 +95,7 @@ test(
   },
 )
 
-test('three machines found a cluster, and a fourth replaces one', options, async (t) => {
+test('three machines form a cluster, and a fourth replaces one of them', options, async (t) => {
   const { at, start, run, status, fill, checkRecords } = await shardedMachines(t)
   const peers = [1, 2, 3].map((id) => `${id}@${at('raft', id)}`).join()
   const member = (id: number) =>

@@ -112,7 +112,7 @@ async function runOne(task: Task, bug: Bug | undefined): Promise<number> {
   return result.problems.length === 0 ? 0 : 1
 }
 
-/** Undefined: the command line does not select the bug. */
+/** Returns the search for this bug, or undefined if the command line does not select it. */
 function huntOf(bug: Bug, given: Task): Hunt | undefined {
   const task = { ...given, nodes: given.nodes ?? bug.nodes }
   if (given.features !== undefined) return featuresOf(given).includes(featureOf(bug)) ? { bug, task } : undefined

@@ -44,7 +44,7 @@ export interface Profile {
   needs?(seed: number): Needs
 }
 
-/** In each of these, partitions keep moving while the faults last. */
+/** The membership scenarios of the combined profile. In each, partitions keep moving during the faults. */
 const COMBINED_SCENARIOS = ['reassign', 'replace', 'reassign', 'remove-dead', 'reassign', 'damage'] as const
 
 export const PROFILES = {

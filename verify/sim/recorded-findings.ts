@@ -1,13 +1,14 @@
-// For each profile: planted bugs, the finding that must show each, and a seed that did. `npm run sim -- --bugs --recorded` checks them.
+// For each profile: its planted bugs, the problem that must reveal each, and a seed that did. `npm run sim -- --bugs --recorded`
+// checks them.
 
 import { MEMBERSHIP_BUGS } from './features/membership/bugs.ts'
 import type { ProfileName } from './profiles.ts'
 import type { ProblemName } from './world/problems.ts'
 
 export interface RecordedFinding {
-  /** Matches `name: where: text`. */
+  /** Matched against a problem formatted as `name: where: text`. */
   readonly finding: RegExp
-  /** If a change of timing spoils this seed, the seeds after it are tried. */
+  /** The first seed to try. If a timing change means that it no longer finds the bug, the following seeds are tried. */
   readonly seed: number
 }
 
@@ -17,7 +18,7 @@ const from = (seed: number, ...names: readonly ProblemName[]): RecordedFinding =
 })
 const loss = (seed: number): RecordedFinding => from(seed, 'record-lost', 'backup-lost', 'not-read')
 
-/** Seed 1 for the others. */
+/** Bugs that are not listed here use seed 1. */
 const MEMBERSHIP_SEEDS: Readonly<Record<string, number>> = {
   'learner-campaigns': 4,
   'joint-epoch-not-committed': 4,
@@ -41,7 +42,7 @@ export const RECORDED_FINDINGS: Partial<Record<ProfileName, Readonly<Record<stri
     'deleted-before-committed': from(1, 'bucket-incomplete'),
     'suspect-takes-part': from(1, 'vote-forgotten', 'leader-incomplete', 'log-mismatch'),
   },
-  // With `--nodes 1`.
+  // These seeds need `--nodes 1`.
   operators: {
     'restored-producer-id-shared': loss(32),
     'survivor-producer-id-shared': loss(32),
@@ -66,7 +67,7 @@ export const RECORDED_FINDINGS: Partial<Record<ProfileName, Readonly<Record<stri
     'shards-skip-turn-agreement': { seed: 1, finding: /the restart of two machines does not finish/ },
     'shards-skip-stage-agreement': { seed: 1, finding: /hands over while it is needed/ },
   },
-  // Two of each feature.
+  // Two bugs of each feature.
   combined: {
     'committed-by-one-set': from(1, 'no-quorum'),
     'learner-skips-unuploaded': from(1, 'released-too-much'),

@@ -1,4 +1,4 @@
-// A seed decides everything also in a cluster that has nodes of a released version. `npm run verify simulation` runs this file.
+// Checks that runs are deterministic also with nodes of a released version. `npm run verify simulation` runs this file.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -10,7 +10,7 @@ const missing = whyMissing()
 const skip = process.env['CI'] !== 'true' && missing
 
 for (const { version } of RELEASES) {
-  test(`a seed decides everything with nodes of ${version}`, { skip }, async () => {
+  test(`a run with nodes of ${version} is determined by its seed`, { skip }, async () => {
     assert.equal(missing, undefined)
     const options = { seed: 32, mode: 'short', builds: version } as const
     const first = await runSeed(options)

@@ -1,4 +1,5 @@
-// The simulation itself: a seed decides everything, and healthy seeds find nothing. `npm run verify` runs many seeds, and the planted bugs.
+// Tests the simulator itself: runs are deterministic, and healthy seeds find nothing. `npm run verify` runs many seeds, and the
+// planted bugs.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -11,7 +12,7 @@ import { STORE_FAULTS } from './faults/store-faults.ts'
 import { STOP_FAULTS } from './faults/shutdown-faults.ts'
 import { BUILD_FAULTS } from './faults/upgrades.ts'
 
-test('a seed decides everything', async () => {
+test('a run is determined by its seed', async () => {
   const options = { seed: 16, mode: 'short', builds: 'one', nodes: 3 } as const
   const first = await runSeed(options)
   const second = await runSeed(options)
@@ -24,7 +25,7 @@ test('a seed decides everything', async () => {
   assert.ok(first.faults > 1 && first.acknowledged > 50 && first.starts > 1)
 })
 
-test('plans: some without faults, every fault in some, one node, three and five', () => {
+test('plans cover every fault, no faults, and clusters of one, three and five nodes', () => {
   const plans = Array.from({ length: 300 }, (_, i) => makePlan(new Prng(`plan ${i}`), 'full'))
   assert.deepEqual([...new Set(plans.map(({ nodes }) => nodes))].toSorted(), [1, 3, 5])
   assert.ok(plans.some(({ faults }) => faults.length === 0))

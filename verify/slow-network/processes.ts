@@ -31,11 +31,11 @@ import { Taps } from '../cluster/taps.ts'
 const SLOW: LineQuality = { latencyMs: 250, bitsPerSecond: 5_000_000 }
 const GROUPS = 2000
 const WIDE_PARTITIONS = 300
-/** Each has one batch of almost 1 MB. */
+/** Each of these partitions has one batch of almost 1 MB. */
 const LARGE_PARTITIONS = 24
 const STEP_MS_MAX = 300_000
 
-/** One node. Commands reach it through the proxy; the test's own client does not. */
+/** Starts a standalone node. CLI commands reach it through the proxy, and the test's own client directly. */
 async function startNode(t: TestContext, directory: string) {
   const lines = { toNodes: new SlowLine(SLOW), toClients: new SlowLine(SLOW) }
   const portBase = await freePorts(PORTS)
@@ -111,7 +111,7 @@ async function assertSame(copy: Cluster, source: Cluster): Promise<void> {
 
 const chronik = (...args: readonly string[]) => runOk(CHRONIK, args, { timeoutMs: STEP_MS_MAX })
 
-test('a slow network delays backup, restore and a link, and stops none', { concurrency: 2 }, async (t) => {
+test('backup, restore and a link all complete over a slow network', { concurrency: 2 }, async (t) => {
   const root = mkdtempSync(path.join(tmpdir(), 'chronik-slow-network-'))
   const start = (name: string) => startNode(t, path.join(root, name))
   const [source, restored, linked] = [await start('source'), await start('restored'), await start('linked')]

@@ -1,4 +1,4 @@
-// Record batches that no other has the like of: every byte that a log gives back can be told from every other.
+// Generates record batches with unique content, so that any bytes that a log returns can be traced to their batch.
 
 import { asLeaderEpoch, asOffset } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/env/sim/prng.ts'
@@ -28,7 +28,7 @@ export function makeBatches(
     const builder = new BatchBuilder()
     const records = chance.chance(0.7) ? 1 : chance.between(2, 5)
     for (let r = 0; r < records; r++) {
-      // Record timestamps are the producers' and in no order.
+      // Producers set the record timestamps, so they are not ordered.
       const timestampMs = at.nowMs - (chance.chance(0.2) ? chance.below(5_000) : 0)
       builder.append({ key: null, value: makeValue(chance, sizes.valueBytesMax), timestampMs })
     }

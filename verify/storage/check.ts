@@ -16,7 +16,7 @@ export function expect(condition: unknown, message: string): asserts condition {
 /** Runs the simulation until the promise settles. */
 export type Settle = <T>(promise: T | Promise<T>) => Promise<T>
 
-/** Every log of the opened store is one that may have come back; the model then starts from what was found. */
+/** Checks that each log of the recovered store is in a state that the model allows, and then resets the model to that state. */
 export async function checkRecovered(model: StoreModel, store: Store, settle: Settle, chance: Prng): Promise<void> {
   const found = [...store.logs()]
   const ids = new Set<string>([...model.ids(), ...found.map((log) => log.id), ...store.tombstones.keys()])
@@ -70,7 +70,7 @@ async function checkLog(model: LogModel, log: StoredLog, settle: Settle, chance:
   checkSegments(image, log)
 }
 
-/** Everything that is here, in reads of random size. */
+/** Reads all local bytes of the log, in reads of random size. */
 export async function readAll(log: StoredLog, settle: Settle, chance: Prng): Promise<Uint8Array> {
   const chunks: Uint8Array[] = []
   let from = asOffset(log.localStart)
@@ -84,7 +84,7 @@ export async function readAll(log: StoredLog, settle: Settle, chance: Prng): Pro
   return Buffer.concat(chunks)
 }
 
-/** Why the log is not in this state; undefined when it is. */
+/** Describes how the log differs from `image`, or returns undefined if it matches. */
 function difference(image: Image, log: StoredLog, bytes: Uint8Array): string | undefined {
   if (image.end !== log.end.offset) return 'another end'
   if (image.logStart !== log.logStart) return `log start ${image.logStart}`
@@ -107,7 +107,7 @@ function describePlace(image: Image, at: number): string {
   return 'nowhere'
 }
 
-/** The segments lie end to end, from the local start or before to the end. */
+/** Checks that the segments are contiguous, from at or before the local start to the log end. */
 export function checkSegments(image: Image, log: StoredLog): void {
   expect(log.localStart === image.localStart, `log ${log.id}: bytes from ${log.localStart}, not ${image.localStart}`)
   const segments = log.segments()
@@ -123,7 +123,7 @@ export function checkSegments(image: Image, log: StoredLog): void {
   expect(end === image.end, `log ${log.id}: segments end at ${end}, the log at ${image.end}`)
 }
 
-/** The offset to scan from for each timestamp is that of the first batch that reaches it. */
+/** Checks that a lookup by timestamp returns the offset of the first batch that reaches the timestamp. */
 export async function checkTimestamps(image: Image, log: StoredLog, settle: Settle, chance: Prng): Promise<void> {
   if (image.batches.length === 0) return
   const timestampMs = chance.pick(image.batches).maxTimestampMs + chance.between(-1, 1)

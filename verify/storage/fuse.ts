@@ -1,5 +1,5 @@
-// Decides at which step of its disk operations a process dies: anywhere, or close behind an operation of one kind, since
-// those that matter most (a rename, the sync of a directory) are few among the many.
+// Chooses the disk step at which a process dies: any step, or one shortly after an operation of a chosen kind, because the most
+// critical operations (a rename, a directory sync) are rare.
 
 import type { Prng } from '../../src/env/sim/prng.ts'
 
@@ -22,7 +22,7 @@ export class Fuse {
     }
   }
 
-  /** Called at each step; true at the one that is the last. */
+  /** Called at each disk step. Returns true when the process should die. */
   burn(operation: string): boolean {
     if (this.#left > 0) {
       if (this.#kind === undefined || operation === this.#kind) this.#left--

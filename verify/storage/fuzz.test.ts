@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import type { FuzzOptions } from './plan.ts'
 import { describeFailure, fuzzSeed } from './run.ts'
 
-/** Few that show everything that is counted below; `npm run verify` runs ten thousand. */
+/** These few seeds reach every counter that is checked below. `npm run verify` runs ten thousand. */
 const FIRST_SEED = 81
 const LAST_SEED = 121
 
@@ -48,22 +48,22 @@ test(`storage keeps what it reported durable, seeds ${FIRST_SEED} to ${LAST_SEED
   }
 })
 
-/** Seeds that found an error once, with what they need of it. */
+/** Regression seeds that once found a bug, with the options that reproduce it. */
 const FOUND: readonly FuzzOptions[] = [
-  // Extents waited for a place in the journal, and who makes room there for the log that they are of.
+  // A deadlock: extents waited for journal space, while the task that frees that space waited for their log.
   { seed: 997, without: ['large', 'drop', 'log-start', 'rewrite', 'hard-state', 'recovery-crash'] },
-  // A full file was the only one with journal, and the bound left no other.
+  // The only journal file was full, and the size limit allowed no second one.
   { seed: 52_609 },
 ]
 
 for (const options of FOUND) {
-  test(`seed ${options.seed} finds nothing any more`, async () => {
+  test(`regression seed ${options.seed} passes`, async () => {
     const { failure } = await fuzzSeed(options)
     assert.equal(failure && describeFailure(failure), undefined)
   })
 }
 
-test('a seed decides everything', async () => {
+test('a run is determined by its seed', async () => {
   for (const seed of [1, 2, 3]) {
     assert.equal((await fuzzSeed({ seed })).traceHash, (await fuzzSeed({ seed })).traceHash)
   }

@@ -39,7 +39,7 @@ function isFeature(text: string): text is Feature {
   return FEATURES.some((feature) => feature === text)
 }
 
-/** `life:step:how` */
+/** Parses a crash point of the form `life:step:how`. */
 function parseCrash(text: string | undefined): CrashAt | undefined {
   const [life, step, how] = text?.split(':') ?? []
   const kind = CRASHES.find((one) => one === how)
@@ -61,7 +61,7 @@ function reproduction(options: FuzzOptions): string {
   return parts.join(' ')
 }
 
-/** Leaves out what is not needed for this failure. */
+/** Returns the smallest options that still reproduce the failure. */
 async function shrink(first: FuzzOptions, failure: unknown): Promise<FuzzOptions> {
   let best = first
   const attempt = async (options: FuzzOptions): Promise<boolean> => {
@@ -125,7 +125,7 @@ async function runJobs(from: number, count: number, jobs: number): Promise<boole
   return (await Promise.all(ends)).every(Boolean)
 }
 
-/** The same script again and again, with a crash at each disk step of each life, in each way. */
+/** Reruns the same script with a crash of each kind at each disk step of each process lifetime. */
 async function runEveryStep(options: FuzzOptions): Promise<boolean> {
   const started = performance.now()
   const never: CrashAt = { life: 0, step: 0, how: 'kill' }

@@ -1,5 +1,5 @@
-// Damage of segment files, and what replication does about it: reads until bytes turn out to be bad, and puts the leader's
-// in their place. The model is the leader.
+// Corrupts segment files, and repairs them as replication does: reads until it finds bad bytes, and replaces them with the leader's.
+// The model acts as the leader.
 
 import { asOffset } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/env/sim/prng.ts'
@@ -9,7 +9,7 @@ import { StoreError, type Damage, type StoredLog } from '../../src/storage/store
 import { expect, type Settle } from './check.ts'
 import type { Image, LogModel } from './model.ts'
 
-/** Of a stopped machine: flips a bit anywhere, or loses a segment or its end. Returns what it did, for the notes. */
+/** On a stopped machine, flips a random bit, or deletes or truncates a segment. Returns a description for the notes. */
 export async function harm(host: SimHost, chance: Prng, settle: Settle): Promise<string> {
   const segments = host.files.files().filter(({ path }) => path.endsWith('.log'))
   if (segments.length === 0 || chance.chance(0.5)) {
@@ -34,11 +34,11 @@ export async function harm(host: SimHost, chance: Prng, settle: Settle): Promise
 interface How {
   readonly settle: Settle
   readonly chance: Prng
-  /** Lets go of what lies below; undefined: not in this seed. */
+  /** Releases the local data below `to`. Undefined if this seed does not use releases. */
   readonly release: ((to: number) => void) | undefined
 }
 
-/** Reads the whole log, and repairs what turns out to be bad. Returns how many ranges did. */
+/** Reads the whole log and repairs any corruption. Returns the number of repaired ranges. */
 export async function healLog(log: StoredLog, model: LogModel, how: How): Promise<number> {
   let healed = 0
   for (let from = asOffset(log.localStart); from < log.end.offset;) {
@@ -64,7 +64,7 @@ export async function healLog(log: StoredLog, model: LogModel, how: How): Promis
   return healed
 }
 
-/** Where one of its batches ends. */
+/** Returns a random batch boundary within the damaged range, or 0 if there is none. */
 function borderIn(image: Image, { from, to }: Damage, chance: Prng): number {
   const borders = image.batches.map((batch) => batch.last + 1).filter((at) => at > from && at <= to)
   return borders.length === 0 ? 0 : chance.pick(borders)
@@ -73,7 +73,7 @@ function borderIn(image: Image, { from, to }: Damage, chance: Prng): number {
 async function repairFirst(log: StoredLog, image: Image, { settle, chance, release }: How): Promise<void> {
   const { damage } = log
   if (damage === undefined) return
-  // What the leader has let go of can't be had from it.
+  // The leader can't supply data that it has released to tiered storage.
   const has = Math.max(
     image.localStart,
     release !== undefined && chance.chance(0.4) ? borderIn(image, damage, chance) : 0,
@@ -89,7 +89,7 @@ async function repairFirst(log: StoredLog, image: Image, { settle, chance, relea
     const bytes = Buffer.concat(part.map((batch) => batch.bytes))
     const next = await settle(log.repair(bytes, summarizeBatches(bytes)))
     if (next === part.at(-1)!.last + 1) continue
-    // The segment got its last bytes while it was repaired: it is to be done anew.
+    // The segment received its last bytes during the repair, so the repair must start over.
     expect(next === damage.from, `log ${log.id}: a repair goes on at ${next}`)
     return
   }

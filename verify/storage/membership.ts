@@ -1,4 +1,4 @@
-// What changes of voters add to the operations of the fuzz. Without the feature nothing is drawn, so that those seeds stay the same.
+// The fuzz operations that voter changes add. Without the `membership` feature they draw no random numbers, so other seeds are unaffected.
 
 import { asLeaderEpoch, asNodeId, asOffset } from '../../src/base/brand.ts'
 import type { Voter } from '../../src/base/voter.ts'
@@ -16,7 +16,7 @@ interface Drawing {
 const draws = ({ plan, chance }: Drawing, probability: number): boolean =>
   plan.features.has('membership') && chance.chance(probability)
 
-/** The field of an epoch start: one set, a joint pair, or nothing. */
+/** Draws the `voters` field of an epoch start: one set, a joint pair, or none. */
 export function drawVoters(life: Drawing): { readonly voters?: VoterSet } {
   if (!draws(life, 0.4)) return {}
   const { chance } = life
@@ -30,7 +30,7 @@ export function drawVoters(life: Drawing): { readonly voters?: VoterSet } {
   return { voters: new VoterSet(set(), chance.chance(0.5) ? set() : undefined) }
 }
 
-/** Before an install, as the Raft core does. Returns the field of the model's change. */
+/** Raises the hard state's floor before an install, as the Raft core does. Returns the `floorEpoch` field for the model's change. */
 export function raiseFloor(life: Drawing, log: StoredLog, model: LogModel): { readonly floorEpoch?: number } {
   if (!draws(life, 0.7)) return {}
   const state = withHigherFloor(life, log.hardState)

@@ -1,5 +1,5 @@
-// What the fuzz knows: for each log the changes that the store accepted, in order, and how many of them it has reported
-// durable. After a crash the log must stand exactly as after some number of them, at least those.
+// The fuzzer's model: for each log, the ordered changes that the store accepted, and how many of them it has reported durable. After
+// a crash, the log must equal the result of some prefix of the changes that includes all durable ones.
 
 import type { VoterSet } from '../../src/base/voter-set.ts'
 import type { StoredHardState } from '../../src/storage/store.ts'
@@ -12,7 +12,7 @@ export interface ModelPosition {
 export interface ModelEpoch {
   readonly epoch: number
   readonly start: number
-  /** Absent: inherited. */
+  /** Absent if the epoch inherits the previous voters. */
   readonly voters?: VoterSet
 }
 
@@ -37,7 +37,7 @@ export type ModelChange = { readonly turn: number } & (
   | { readonly kind: 'log-start' | 'release'; readonly offset: number }
 )
 
-/** Which changes a durable position proves: until an install is durable, none is reported at all. */
+/** The kinds of change that a reported durable position proves. No position is reported until a pending install is durable. */
 const NAMED_BY_POSITION: { readonly [K in ModelChange['kind']]: boolean } = {
   batch: true,
   epoch: true,
@@ -47,12 +47,12 @@ const NAMED_BY_POSITION: { readonly [K in ModelChange['kind']]: boolean } = {
   release: false,
 }
 
-/** The content of a log: an array of batches, and the law R1 table. Never changed, only replaced. */
+/** The content of a log: its batches and its epoch table (law R1). Immutable. */
 export interface Image {
   readonly epochs: readonly ModelEpoch[]
   /** The log was reset under a floor of this epoch: the hard state's floor is at least that (law R7). */
   readonly floorEpoch?: number | undefined
-  /** Those that are served: none lies wholly below the local start. */
+  /** The batches that are served. None lies entirely below the local start. */
   readonly batches: readonly ModelBatch[]
   readonly logStart: number
   readonly localStart: number
@@ -65,7 +65,7 @@ export function lastEpoch(image: Image): number {
   return image.epochs.at(-1)?.epoch ?? -1
 }
 
-/** Law R1, written down once more. */
+/** Applies a change to a log image. This is an independent implementation of law R1. */
 export function applyChange(image: Image, change: ModelChange): Image {
   switch (change.kind) {
     case 'batch':
@@ -125,20 +125,20 @@ export class LogModel {
   readonly id: string
   readonly incarnation: number
   readonly descriptor: Uint8Array
-  /** After the first `durableChanges` of the changes; certainly durable, once the creation is. */
+  /** The image after the first `durableChanges` changes. It is certainly durable once the log's creation is. */
   #durableImage: Image
   #changes: ModelChange[] = []
   #image: Image
-  /** Of `changes`, how many were reported durable. */
+  /** The number of changes that were reported durable. */
   durableChanges = 0
   createDurable: boolean
   dropped = false
   dropDurable = false
-  /** What its drop leaves behind. */
+  /** The hard state that remains after the log is dropped. */
   tombstone: StoredHardState | undefined
-  /** The one in force first, then those that may have become durable since. */
+  /** The last durable hard state, followed by those that may have become durable since. */
   hardStates: StoredHardState[]
-  /** By position, what was saved there. */
+  /** The snapshots that were saved, by position. */
   readonly snapshots = new Map<string, readonly Uint8Array[]>()
   readonly usedEpochs = new Set<number>()
   /** After a truncation or a restart a leader starts a new epoch before it appends (law R2). */
@@ -163,7 +163,7 @@ export class LogModel {
     this.descriptor = options.descriptor
   }
 
-  /** The accepted state. */
+  /** The image after all accepted changes. */
   get image(): Image {
     return this.#image
   }
@@ -187,8 +187,8 @@ export class LogModel {
   }
 
   /**
-   * The store reported this durable position. A position names what was appended to reach it; it says nothing of a
-   * truncation down to it, since everything at or below it was durable before as well.
+   * Records that the store reported this position durable. That proves the appends that led to the position, but not a truncation
+   * down to it, because everything at or below it was durable before the truncation too.
    */
   reportedDurable(position: ModelPosition): void {
     this.createDurable = true
@@ -211,7 +211,7 @@ export class LogModel {
     }
   }
 
-  /** `upTo` changes and everything else accepted by then are durable. */
+  /** Records a completed flush: the first `upTo` changes, and everything else accepted by then, are durable. */
   flushed(upTo: number, hardState: StoredHardState | undefined): void {
     this.createDurable = true
     this.#advance(upTo)
@@ -219,8 +219,8 @@ export class LogModel {
   }
 
   /**
-   * The states that a crash may leave, the shortest first. A truncation and what was accepted in the same turn after it
-   * are one: never the one without the other.
+   * Yields the states that a crash may leave, shortest first. A truncation is atomic with the entries accepted after it in the same
+   * turn.
    */
   *candidates(): Generator<Image> {
     let image = this.#durableImage
@@ -243,7 +243,7 @@ export class LogModel {
     return false
   }
 
-  /** After a recovery that has been reported: what was found is durable, what was not is gone. */
+  /** Resets the model to the recovered state, which is now durable. Everything else is gone. */
   settle(image: Image, hardState: StoredHardState): void {
     this.#durableImage = image
     this.#changes = []
@@ -262,10 +262,10 @@ export function sameHardState(a: StoredHardState, b: StoredHardState): boolean {
   return a.term === b.term && a.votedFor === b.votedFor && a.suspect === b.suspect && sameFloor
 }
 
-/** All logs; of each id the incarnations that may come back, oldest first. */
+/** The model of all logs. For each id it keeps the incarnations that a recovery may bring back, oldest first. */
 export class StoreModel {
   readonly #logs = new Map<string, LogModel[]>()
-  /** Of ids that had no log at the last recovery. */
+  /** The tombstones of the ids that had no log at the last recovery. */
   readonly #tombstones = new Map<string, StoredHardState>()
 
   /** The log that the store serves under this id. */
@@ -284,7 +284,7 @@ export class StoreModel {
     this.#logs.set(log.id, all)
   }
 
-  /** Call at the time of the flush; the result is called when it has returned. */
+  /** Call this when a flush begins, and call the returned function when it has completed. */
   flushing(): () => void {
     const marks = [...this.#logs.values()]
       .flat()
@@ -307,7 +307,7 @@ export class StoreModel {
     return last === undefined ? this.#tombstones.get(id) : last.tombstone
   }
 
-  /** What a recovery that finds no log of the id may find instead: what one of the drops since the last durable creation left. */
+  /** The tombstones that a recovery may find if the id has no log: those of the drops since the last durable creation. */
   mayLeave(id: string): (StoredHardState | undefined)[] {
     const all = this.#logs.get(id) ?? []
     const required = all.findLastIndex((log) => log.createDurable)
@@ -318,7 +318,7 @@ export class StoreModel {
     return required < 0 ? [this.#tombstones.get(id), ...left] : left
   }
 
-  /** The incarnations that a recovery may bring back, and whether none at all would be right too. */
+  /** Returns the incarnations that a recovery may bring back, and whether finding none is valid too. */
   mayReturn(id: string): { readonly logs: readonly LogModel[]; readonly orNone: boolean } {
     const all = this.#logs.get(id) ?? []
     const required = all.findLast((log) => log.createDurable)
@@ -329,7 +329,7 @@ export class StoreModel {
     }
   }
 
-  /** After a recovery: only this incarnation of the id, or none, is left. */
+  /** Records that a recovery found only this incarnation of the id, or none. */
   recovered(id: string, log: LogModel | undefined, tombstone?: StoredHardState): void {
     if (tombstone === undefined) this.#tombstones.delete(id)
     else this.#tombstones.set(id, tombstone)

@@ -1,4 +1,4 @@
-// The operations of the fuzz. Each changes the store and the model alike, or compares them.
+// The fuzzer's operations. Each applies the same change to the store and the model, or compares them.
 
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/env/sim/prng.ts'
@@ -16,20 +16,20 @@ import { drawTombstone, drawVoters, raiseFloor } from './membership.ts'
 import { EMPTY, holds, lastEpoch, LogModel, sameHardState, type Image, type StoreModel } from './model.ts'
 import { pickLogConfig, type Feature, type Plan } from './plan.ts'
 
-/** One life of the store, as the operations see it. */
+/** The context of the operations during one lifetime of the store, from opening it to a crash or close. */
 export interface Life {
   readonly store: Store
   readonly model: StoreModel
   readonly chance: Prng
   readonly plan: Plan
   readonly nowMs: () => number
-  /** Grows with every macrotask: what was accepted in one turn has the same number. */
+  /** A counter that increases with every macrotask, so changes accepted in the same turn share a number. */
   readonly turn: () => number
   readonly alive: () => boolean
   readonly note: (text: string) => void
-  /** A failure found where no caller can hear of it. */
+  /** Reports a failure from a callback, where no caller could catch it. */
   readonly report: (error: unknown) => void
-  /** For what the operation leaves running; a rejection is a failure of the fuzz. */
+  /** Tracks work that an operation leaves running. A rejection fails the seed. */
   readonly watch: (promise: Promise<void>) => void
   readonly counts: Map<string, number>
 }
@@ -69,7 +69,7 @@ export const startEpoch: Operation = (life, log, model) => {
   count(life, 'epoch')
 }
 
-/** A term belongs to one leader: what it started once never starts elsewhere. */
+/** Returns an epoch that this log has never used, because an epoch has only one leader and one start. */
 function unusedEpoch(life: Life, model: LogModel): number {
   let epoch = Math.max(lastEpoch(model.image), ...model.usedEpochs) + life.chance.between(1, 4)
   if (epoch < 0) epoch = 0
@@ -83,12 +83,12 @@ export const truncate: Operation = (life, log, model) => {
   const borders = [...image.batches.map((batch) => batch.last + 1), ...image.epochs.map((e) => e.start)]
   const places = borders
     .filter((offset) => offset >= image.localStart)
-    // A log may start inside a batch, but what is inside of one is never cut off: a log start is committed.
+    // A log may start inside a batch, but a truncation never cuts inside one, because the log start is committed.
     .filter((offset) => !image.batches.some(({ base, last }) => base < offset && last >= offset))
     .flatMap((offset) => image.epochs.map(({ epoch }) => ({ epoch, offset })))
     .filter((position) => holds(image, position))
   if (places.length === 0) return
-  // Mostly near the end, as it happens.
+  // Truncate mostly near the end, as in practice.
   const to = chance.chance(0.6) ? chance.pick(places.slice(-6)) : chance.pick(places)
   log.truncate({ epoch: asLeaderEpoch(to.epoch), offset: asOffset(to.offset) })
   model.accept({ kind: 'truncate', to, turn: life.turn() })
@@ -114,7 +114,7 @@ export const advanceLogStart: Operation = (life, log, model) => {
   count(life, 'log-start')
 }
 
-/** Another place has it. */
+/** Releases local data up to a random batch boundary, as if it had been tiered. */
 export const release: Operation = (life, log, model) => {
   const { image } = model
   const borders = image.batches.map((batch) => batch.last + 1).filter((at) => at > image.localStart)
@@ -132,7 +132,7 @@ export function releaseTo(life: Life, log: StoredLog, model: LogModel, offset: n
   count(life, 'release')
 }
 
-/** As a follower whose leader's log starts above its end, or further on than compaction lets it follow. */
+/** Resets the log, as a follower does whose leader's log starts above its end, or is compacted beyond what it can follow. */
 export const install: Operation = (life, log, model) => {
   const { chance } = life
   const { image } = model
@@ -153,13 +153,13 @@ export const install: Operation = (life, log, model) => {
     epoch: asLeaderEpoch(epoch),
     start: asOffset(start),
   }))
-  // The leader's bytes may begin above its log start.
+  // The leader's local data may begin above its log start.
   const isAbove = life.plan.features.has('release') && chance.chance(0.5)
   const logStart = isAbove ? chance.between(Math.min(epochs[0]!.start, at), at) : at
   const floor = raiseFloor(life, log, model)
   log.install({ logStart: asOffset(logStart), begin: asOffset(at), epochs: entries })
   model.accept({ kind: 'install', logStart, at, epochs, ...floor, turn: life.turn() })
-  // The leader's epoch goes on here; one that had bytes of its own before does not.
+  // A newly installed epoch may continue, but one that already had data in this log may not.
   model.needsEpoch = epochs.length === known
   life.note(`install ${log.id} at ${at} in epoch ${epochs.at(-1)?.epoch}`)
   expect(log.logStart === logStart && log.end.offset === at, 'the log after an install')
@@ -170,7 +170,7 @@ export const install: Operation = (life, log, model) => {
   else if (chance.chance(0.6)) append(chance.chance(0.3))(life, log, model)
 }
 
-/** The leader's log starts inside a batch: the follower gets that batch whole. */
+/** Appends a batch that straddles the log start, as a follower gets it when the leader's log starts inside a batch. */
 function appendStraddling(life: Life, log: StoredLog, model: LogModel): void {
   const { chance } = life
   const start = log.logStart
@@ -226,7 +226,7 @@ export function create(life: Life, id: string): void {
     createDurable: false,
     descriptor: descriptor.slice(),
   })
-  // The store keeps a copy.
+  // Overwrite the buffer, to check that the store keeps its own copy.
   descriptor.fill(0)
   model.created(made)
   life.note(`create ${id} as ${log.incarnation}`)
@@ -243,7 +243,7 @@ export const drop: Operation = (life, log, model) => {
   count(life, 'drop')
 }
 
-/** What the store reports durable, the model holds it to. */
+/** Passes the log's durable positions to the model, which then requires them to survive a crash. */
 export function listen(life: Life, log: StoredLog, model: LogModel): void {
   log.onDurable((durable) => {
     if (!life.alive()) return
@@ -260,9 +260,9 @@ export function listen(life: Life, log: StoredLog, model: LogModel): void {
   })
 }
 
-/** The last read of a log ended here, and asked for so much. */
+/** The end offset and the size limit of each log's last read. */
 const readers = new WeakMap<StoredLog, { readonly next: number; readonly maxBytes: number }>()
-/** It was read from a log, and is given back at its next read. */
+/** The bytes of each log's last read, which are held until its next read, with a copy to detect changes. */
 const borrowed = new WeakMap<StoredLog, { readonly bytes: StoredBytes; readonly was: Buffer }>()
 
 function borrow(log: StoredLog, bytes: StoredBytes): void {
@@ -277,7 +277,7 @@ export const read: Operation = (life, log, model) => {
   const { chance } = life
   const { image } = model
   const drawn = chance.between(image.localStart, image.end)
-  // Half of the readers go on where the last one was, for which the store reads ahead.
+  // Half of the reads continue where the last one ended, which exercises read-ahead.
   const last = readers.get(log)
   const goesOn = last && drawn % 2 === 0 && last.next >= image.localStart && last.next < image.end
   const from = goesOn ? last.next : drawn
@@ -300,7 +300,7 @@ export const read: Operation = (life, log, model) => {
   }
   life.watch(
     result.then(check, (error: unknown) => {
-      // The log changed meanwhile: what was asked for may be gone.
+      // If the log changed meanwhile, the requested range may be gone.
       const gone = error instanceof StoreError && ['offset-out-of-range', 'not-local', 'closed'].includes(error.code)
       expect(gone && !untouched(), `read ${log.id} ${from}..${below}: ${String(error)}`)
     }),
@@ -368,8 +368,8 @@ export const latestSnapshot: Operation = (life, log, model) => {
 }
 
 /**
- * Writes sealed segments anew, as one, with what they hold: the log is the same afterwards, and at every moment of it. Goes
- * on while other things happen to the log.
+ * Rewrites sealed segments into one with the same content, so the log must be unchanged at every moment. This runs concurrently with
+ * other operations on the log.
  */
 export const rewrite: Operation = (life, log) => {
   const { chance } = life
@@ -388,7 +388,7 @@ async function rewriteRange(life: Life, log: StoredLog, range: SegmentRange): Pr
   const gone = (error: unknown): undefined => {
     const codes = ['closed', 'offset-out-of-range', 'not-local', 'storage-full']
     const known = error instanceof StoreError && codes.includes(error.code)
-    // A disk that fails a write of what does not count yet is no reason to stop.
+    // A failed write to an uncommitted rewrite is not fatal.
     expect(known || String(error).includes('EIO (injected)'), `rewrite: ${String(error)}`)
     return undefined
   }
@@ -398,7 +398,7 @@ async function rewriteRange(life: Life, log: StoredLog, range: SegmentRange): Pr
     for (let from = range.from; from < range.to;) {
       const maxBytes = life.chance.pick([1, 2_000])
       const read = await log.read({ from, below: range.to, maxBytes })
-      // A truncation may have left less of it.
+      // A truncation may have shortened the range.
       if (read.bytes === 0) break
       await rewriter.write(Buffer.concat(read.chunks))
       from = read.next
@@ -408,7 +408,7 @@ async function rewriteRange(life: Life, log: StoredLog, range: SegmentRange): Pr
       count(life, counts ? 'rewrite' : 'rewrite void')
     }
   } catch (error) {
-    // What replaced a batch meanwhile may be longer, or of another epoch.
+    // A batch that was replaced meanwhile may be longer, or belong to another epoch.
     const overtaken = error instanceof Error && error.name === 'AssertionError'
     if (!overtaken) gone(error)
   } finally {
@@ -420,7 +420,7 @@ export const configure: Operation = (life, log) => {
   log.configure(pickLogConfig(life.chance))
 }
 
-/** How often each comes, and which feature it belongs to. */
+/** The operations, each with its weight and the feature that enables it. */
 export const WEIGHTED: readonly (readonly [number, Operation, Feature?])[] = [
   [10, append(false)],
   [4, append(true), 'large'],

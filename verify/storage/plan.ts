@@ -1,10 +1,10 @@
-// What one seed does: sizes small enough that everything happens in a few hundred operations, and which of the faults.
+// The plan of one fuzzer seed: which faults it has, and sizes so small that everything happens within a few hundred operations.
 
 import type { Prng } from '../../src/env/sim/prng.ts'
 import type { StoreOptions } from '../../src/storage/options.ts'
 import type { LogConfig } from '../../src/storage/store.ts'
 
-/** Each seed has three quarters of them. */
+/** Each seed enables each of these features with a probability of 75%. */
 const DRAWN = [
   'large',
   'truncate',
@@ -24,9 +24,9 @@ const DRAWN = [
   'close',
   'damage',
 ] as const
-/** In every other seed, without a draw, so that the others stay what they were. */
+/** Enabled in every second seed without a random draw, so that the other seeds are unaffected. */
 const ADDED = ['release'] as const
-/** Likewise in every third seed: voters, floors and tombstones. */
+/** Voters, floors and tombstones. Enabled in every third seed, also without a random draw. */
 const MEMBERSHIP = 'membership'
 /** Parts of the fuzz that a reproduction can leave out, to see whether they matter. */
 export const FEATURES = [...DRAWN, ...ADDED, MEMBERSHIP] as const
@@ -36,9 +36,9 @@ export const CRASHES = ['kill', 'cut', 'kill, then cut'] as const
 
 /** A crash at one given step, instead of the seed's own ones. */
 export interface CrashAt {
-  /** Which life of the process, from 0. */
+  /** The index of the process lifetime, from 0. */
   readonly life: number
-  /** Of its disk operations, counted from its start, so that recovery counts too. */
+  /** The disk step within that lifetime, counted from the process start so that it includes recovery. */
   readonly step: number
   readonly how: (typeof CRASHES)[number]
 }
@@ -46,9 +46,9 @@ export interface CrashAt {
 export interface FuzzOptions {
   readonly seed: number
   readonly crashAt?: CrashAt | undefined
-  /** Lives of the process. */
+  /** The number of process lifetimes. */
   readonly rounds?: number | undefined
-  /** Operations per life, at most. */
+  /** The maximum number of operations per lifetime. */
   readonly operations?: number | undefined
   readonly without?: readonly Feature[] | undefined
 }

@@ -1,5 +1,5 @@
-// One seed of the fuzz: lives of a store, one after the other, on one simulated disk, each ended by a kill, a power cut
-// or a close, at any step of its disk operations; after each recovery the store must be what the model allows.
+// Runs one seed of the storage fuzzer: successive lifetimes of a store on one simulated disk, each ended by a kill, a power cut or a
+// close at any disk step. After each recovery, the store must be in a state that the model allows.
 
 import { DiskError } from '../../src/env/disk.ts'
 import type { SimHost } from '../../src/env/sim/sim-host.ts'
@@ -16,16 +16,16 @@ import type { Life, Operation } from './operations.ts'
 import { makePlan, type CrashAt, type Feature, type FuzzOptions, type Plan } from './plan.ts'
 
 const DIRECTORY = '/data'
-/** Virtual time in which anything that was asked for must have happened. */
+/** The simulated time within which any requested operation must complete. */
 const PATIENCE_MS = 120_000
 const NOTES_KEPT = 120
 
 export interface FuzzResult {
   readonly failure: unknown
-  /** What was done last, oldest first. */
+  /** The most recent actions, oldest first. */
   readonly notes: readonly string[]
   readonly counts: ReadonlyMap<string, number>
-  /** Disk steps of each life. */
+  /** The number of disk steps in each process lifetime. */
   readonly steps: readonly number[]
   readonly traceHash: string
   readonly events: number
@@ -58,11 +58,11 @@ class FuzzRun {
   #generation = 0
   #turn = 0
   #failure: { readonly error: unknown } | undefined
-  /** Faults that may end the process by `fatal` are on. */
+  /** Whether faults are active that may end the process through `fatal`. */
   #mayDie = false
   #fuse: Fuse | undefined
   readonly #crashAt: CrashAt | undefined
-  /** Of each life. */
+  /** The number of disk steps in each process lifetime. */
   readonly #steps: number[] = []
 
   constructor(options: FuzzOptions) {
@@ -105,7 +105,7 @@ class FuzzRun {
     this.#host.kill()
   }
 
-  /** Of dropped logs nothing is left in the end. */
+  /** Checks that no folder of a dropped log remains. */
   async #checkFolders(store: Store): Promise<void> {
     const live = [...store.logs()].map((log) => `topic-${log.id}.${log.incarnation}`)
     const { files } = this.#host
@@ -115,9 +115,9 @@ class FuzzRun {
   }
 
   /**
-   * A bit flips, or a segment is lost, while the store is stopped. Whatever it hits, what is served is right or is refused
-   * as corrupt, no log end moves back, and every log can be made whole again (law R5), however often that is interrupted.
-   * The last group of the journal is not told from a torn one, so what it holds is nothing that matters.
+   * Flips a bit or loses a segment while the store is stopped. Whatever is hit, reads must be correct or fail as corrupt, no log end
+   * may move back, and every log must be repairable (law R5), however often the repair is interrupted. Damage to the journal's last
+   * group is indistinguishable from a torn write, so that group is given nothing that matters.
    */
   async #damage(store: Store): Promise<void> {
     const life = this.#life(store)
@@ -147,7 +147,7 @@ class FuzzRun {
     this.#host.kill()
   }
 
-  /** False when the damage hit what nothing can be started without. */
+  /** Reopens the store and repairs its logs. Returns false if the damage prevents the store from opening. */
   async #heal(interrupted: boolean): Promise<boolean> {
     const { chance } = this.#simulation
     let store: Store
@@ -171,14 +171,14 @@ class FuzzRun {
       const healed = await healLog(log, model, how)
       if (healed > 0) this.#counts.set('healed', (this.#counts.get('healed') ?? 0) + healed)
     }
-    // A repair is durable once it is through; a release need not be.
+    // A repair is durable once it completes, but a release need not be.
     if (this.#on('release')) await this.#await(store.flush())
     return true
   }
 
   readonly #settle = <T>(value: T | Promise<T>): Promise<T> => this.#await(Promise.resolve(value))
 
-  /** A step of a disk operation was done; the next may not come. */
+  /** Called after each step of a disk operation. It may crash the process. */
   #step(operation: string): void {
     const life = this.#steps.length - 1
     const steps = (this.#steps[life] ?? 0) + 1
@@ -233,7 +233,7 @@ class FuzzRun {
         throw error
       }
     }
-    // Where it came through before the crash, nothing was reported yet.
+    // If the recovery finished before the crash, it has not reported anything yet.
     this.#fuse = undefined
     this.#checkFatals()
     this.#die()
@@ -341,7 +341,7 @@ class FuzzRun {
     this.#host.files.capacityBytes = Number.MAX_SAFE_INTEGER
   }
 
-  /** Space returns; then the store must take appends again, make all of it durable, and still agree with the model. */
+  /** Frees disk space, and checks that the store accepts appends again, makes them durable, and still matches the model. */
   async #calmDown(life: Life): Promise<void> {
     const { store } = life
     const fullBefore = store.full
@@ -362,8 +362,8 @@ class FuzzRun {
   }
 
   /**
-   * Ends the life, if nothing did yet. After a failed sync the page cache may show what will never reach the disk: a
-   * restart must not rely on it, whether a power cut comes at once or later.
+   * Ends the process, unless it has already died. After a failed sync, the page cache may show data that never reaches the disk. A
+   * restart must not rely on that data, whether a power cut comes at once or later.
    */
   #die(): void {
     const { chance } = this.#simulation
@@ -435,7 +435,7 @@ class FuzzRun {
     expect(done(), otherwise)
   }
 
-  /** An injected fault may also come out as an error of the call, of `close` for one. */
+  /** Treats an injected I/O error as a crash, because it may also surface as the error of a call such as `close`. */
   #forgive(error: unknown): never {
     if (!this.#mayDie || !(error instanceof DiskError) || error.code !== 'EIO') throw error
     this.#note(`died of ${error.message}`)

@@ -1,8 +1,7 @@
-// kafkajs as a driver of load (load.ts tells the protocol). A producer per partition, and one `send` at a time on it, with every
-// record that has come up meanwhile, because of two faults of kafkajs 2.2: a send to several partitions that is tried again
-// holds a partition for written when its new leader has answered for another one (tulios/kafkajs issue 1303), and
-// of two sends under way at once on a partition, the later one may take the sequence number of the earlier, and be told of a
-// success that was not its own. For the same reason a producer is not used again after a failure.
+// A load client that uses kafkajs (load.ts describes the protocol). It has one producer per partition, with one `send` in flight that
+// carries all queued records, to avoid two bugs in kafkajs 2.2. A retried multi-partition send treats a partition as written when its
+// new leader responded for another one (tulios/kafkajs issue 1303). And of two concurrent sends to a partition, the later may reuse
+// the earlier's sequence number and falsely report success. For the same reason, a producer is discarded after a failure.
 
 import kafkajs from 'kafkajs'
 import { Load, loadArguments, type LoadRecord } from '../../../src/chaos/clients/load.ts'
@@ -20,7 +19,7 @@ const ANSWER_MS_MAX = 30_000
 
 const given = loadArguments()
 const { Kafka, logLevel } = kafkajs
-/** Tries that take about the timeout; kafkajs has no limit in time of its own. */
+/** kafkajs has no delivery timeout, so choose a retry count that lasts about as long. */
 const retries = Math.ceil(given.timeoutMs / RETRY_MS_MAX) + GROWING_RETRIES
 const kafka = new Kafka({
   clientId: given.name,
@@ -81,7 +80,7 @@ class Lane {
   }
 }
 
-process.removeAllListeners('warning') // kafkajs computes a negative delay now and then, which Node remarks upon
+process.removeAllListeners('warning') // kafkajs occasionally sets a negative timeout, which makes Node warn
 const lanes = Array.from({ length: given.partitions }, () => new Lane())
 const load = new Load(given, (record) => {
   return new Promise((resolve, reject) => lanes[record.partition]?.add({ record, resolve, reject }))

@@ -1,10 +1,12 @@
-// The project's own client as a member of a consumer group, and the line protocol that members in Python and Java speak too.
+// A consumer group member that uses Chronik's own client. The Python and Java members use the same line protocol.
 //
-// Arguments: BOOTSTRAP TOPIC GROUP NAME. It reads from the start, and commits what it was given five times a second.
-// Standard input: its end has the member leave the group and end.
-// Standard output: `share P …`, its partitions, whenever they were shared out; `given P OFFSET TOKEN OFFSET TOKEN …` for what one
-// poll brought of a partition, TOKEN being the first line of the value; `failed TEXT` for every error that the client's user is told;
-// `disconnected TEXT` for a lost connection, which is no error of the cluster.
+// Arguments: BOOTSTRAP TOPIC GROUP NAME. The member consumes from the beginning and commits five times a second.
+// Standard input: at EOF the member leaves the group and exits.
+// Standard output:
+//   `share P …`                            the assigned partitions, after each rebalance
+//   `given P OFFSET TOKEN OFFSET TOKEN …`  one poll's records of a partition; TOKEN is the value's first line
+//   `failed TEXT`                          an error reported to the application
+//   `disconnected TEXT`                    a lost connection, which is not a cluster error
 
 import { Cluster } from '../../../src/client/cluster.ts'
 import { GroupConsumer } from '../../../src/client/consumer/group-consumer.ts'

@@ -1,4 +1,4 @@
-// Who calls the HTTP API is held to the same rights as who speaks the Kafka protocol, by the same authorizer.
+// Authorizes HTTP API requests with the same ACLs and the same authorizer as Kafka protocol requests.
 
 import { operationName } from '../../security/acl-binding.ts'
 import { type Requester, type Authorizer, quietly } from '../../security/authorizer.ts'
@@ -16,7 +16,7 @@ export interface Caller {
   readonly quotas: NodeQuotas | undefined
 }
 
-/** What one request's handler asks the authorizer. Most denials only leave an item out of a list, so none is logged by itself. */
+/** The authorization checks of one request's handler. Denials are not logged, because most only filter an item from a list. */
 export class HandlerQuestions {
   readonly #caller: Pick<Caller, 'requester' | 'authorizer'>
   #lastDenied: Parameters<May> | undefined
@@ -32,14 +32,14 @@ export class HandlerQuestions {
     return false
   }
 
-  /** The handler refused the request: asked again, aloud, the authorizer logs the denial as it does any other. */
+  /** Call when the handler rejects the request. Repeats the last denied check so that the authorizer logs it. */
   logDenial(): void {
     const { requester, authorizer } = this.#caller
     if (this.#lastDenied !== undefined) authorizer.allows(requester, ...this.#lastDenied)
   }
 }
 
-/** Throws ApiError where the whole request takes a right that the caller lacks. */
+/** Throws ApiError if the caller lacks a permission that the operation as a whole requires. */
 export function checkNeeds(
   { needs }: Operation,
   params: Readonly<Record<string, string>>,
@@ -59,7 +59,7 @@ export function checkNeeds(
   else check(needs.named.transactionalId, AclResource.transactionalId, name)
 }
 
-/** Says the same whether there is such a resource or not. */
+/** The error does not reveal whether the resource exists. */
 export function notAllowed(operation: AclOperation, resource: AclResource, name: string): ApiError {
   const message = (what: string): string =>
     `not authorized to access ${what}: the ACL operation ${operationName(operation)} is required`
@@ -75,7 +75,7 @@ export function notAllowed(operation: AclOperation, resource: AclResource, name:
   }
 }
 
-/** Pieces of an answer that takes long come as long as the caller is who it was, and may still ask for them. */
+/** Yields the chunks of a streamed response for as long as the caller stays authenticated and authorized. */
 export async function* whileAllowed(
   pieces: AsyncIterable<string>,
   operation: Operation,

@@ -15,11 +15,11 @@ export interface HttpChange {
   readonly query: unknown
   readonly body: unknown
   readonly outcome: AuditOutcome
-  /** Only where it was done. */
+  /** The response body. Present only if the change succeeded. */
   readonly answer?: unknown
 }
 
-/** The fields of requests that hold configs by name. */
+/** The request fields that map config names to values. */
 const CONFIG_FIELDS: readonly string[] = ['configs', 'set']
 
 const MESSAGES: Readonly<Record<AuditOutcome, string>> = {

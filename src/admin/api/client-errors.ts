@@ -1,11 +1,11 @@
-// What went wrong between the API and the brokers, in the API's words.
+// Maps errors of the node's internal Kafka client to HTTP API errors.
 
 import { KafkaError, RequestError } from '../../client/client-error.ts'
 import { ProduceError } from '../../client/producer/produce-batch.ts'
 import { TooManyPartsError } from '../../records/read.ts'
 import { ApiError, statusOfError } from '../errors.ts'
 
-/** What the Kafka client throws, as the API says it; undefined for anything else, which is a defect. */
+/** Converts a Kafka client error to an ApiError. Returns undefined for any other error, which indicates a bug. */
 export function fromClient(error: unknown): ApiError | undefined {
   if (error instanceof KafkaError) {
     const status = statusOfError(error.error, error.retriable)

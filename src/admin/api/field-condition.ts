@@ -1,4 +1,4 @@
-// Parses a condition on a JSON field, such as `items[0].price>=10`. What looks like another query language is refused, with our spelling.
+// Parses a condition on a JSON field, such as `items[0].price>=10`. Other query syntaxes are rejected with a hint at the right one.
 
 import { ApiError } from '../errors.ts'
 import { decimalOf } from './decimals.ts'
@@ -6,9 +6,9 @@ import { decimalOf } from './decimals.ts'
 export type ComparisonOperator = '=' | '!=' | '<' | '<=' | '>' | '>='
 
 export interface FieldCondition {
-  /** Empty: the whole key or value. */
+  /** The path to the field. Empty for the whole key or value. */
   readonly steps: readonly string[]
-  /** Undefined: the field only has to exist. */
+  /** Undefined if the field only has to exist. */
   readonly comparison: { readonly operator: ComparisonOperator; readonly wanted: string } | undefined
 }
 
@@ -18,7 +18,7 @@ const SPELLING = 'such as order.id=7 or total>100, with =, !=, <, <=, > or >='
 const CONDITION = /^((?:\["(?:[^"\\]|\\.)*"\]|[^=<>!]|!(?![=~]))*)(?:(!==?|!~|<>|[<>]=?|={1,3})(.*))?$/s
 const JOINED = /(&&|\|\||\s(and|or)\s)\s*[\w.$[\]]+\s*[=<>!]/i
 
-/** `path`, or `path`, an operator and a value. Throws ApiError `BAD_REQUEST`, which names `place`. */
+/** Parses `path`, or `path` followed by an operator and a value. Throws ApiError `BAD_REQUEST`, whose message names `place`. */
 export function parseCondition(text: string, place: string): FieldCondition {
   const refuse = (why: string): ApiError => new ApiError('BAD_REQUEST', `${place}: ${why}`)
   const [, before = '', sign, after = ''] = CONDITION.exec(text) ?? []
@@ -42,7 +42,7 @@ export function parseCondition(text: string, place: string): FieldCondition {
   return comparing(stepsOf(path, place), sign, wanted, place)
 }
 
-/** For a form with two inputs. Either of them may have the operator. */
+/** Builds a condition from a form's separate path and value inputs. Either input may contain the operator. */
 export function conditionOfInputs(path: string, value: string | undefined, place: string): FieldCondition {
   if (value === undefined) return parseCondition(path, place)
   if (/[=<>]\s*$/.test(path)) return parseCondition(`${path}${value}`, place)

@@ -12,12 +12,12 @@ export interface FieldCounts {
   tested: number
   /** Null, or JSON without the field. */
   noField: number
-  /** The field has a type that the operator does not take. */
+  /** The field has a type that the operator cannot compare. */
   notComparable: number
   /** Text, but not JSON. */
   notJson: number
   binary: number
-  /** Names a schema, and was not decoded. */
+  /** The data has a schema id and was not decoded. */
   encoded: number
 }
 
@@ -39,7 +39,7 @@ const HOLDS: Readonly<Record<ComparisonOperator, (order: number) => boolean>> = 
 export class FieldFilter {
   readonly counts: FieldCounts = { tested: 0, noField: 0, notComparable: 0, notJson: 0, binary: 0, encoded: 0 }
   matched = 0
-  /** The first content of the field that did not match, shortened. */
+  /** The first value of the field that did not match, truncated. */
   example: string | undefined
   readonly #condition: FieldCondition
   readonly #part: RecordPart
@@ -57,7 +57,7 @@ export class FieldFilter {
     this.#number = decimalOf(this.#spellings.at(-1)!)
   }
 
-  /** A path that the records have and that may have been meant, if the given one never occurred. */
+  /** A similar path in the sampled records, to suggest if no record had the given path. */
   get similarPath(): string | undefined {
     if (this.counts.tested + this.counts.notComparable > 0) return undefined
     const { steps } = this.#condition
@@ -107,7 +107,7 @@ export class FieldFilter {
     let order: number | undefined
     if (typeof field === 'number' && this.#number !== undefined) {
       const rough = field - Number(this.#spellings.at(-1))
-      // Doubles that differ are in the order of their decimals; those that are equal may be rounded.
+      // Unequal doubles order like their decimals. Equal doubles may be a result of rounding, so compare the digits.
       order = Math.abs(rough) > 0 ? rough : compareDecimals(decimalOf(digits())!, this.#number)
     } else if (operator === '=' || operator === '!=') {
       if (!isNested(field)) order = this.#spellings.includes(String(field)) ? 0 : 1
@@ -147,7 +147,7 @@ function described(field: unknown): string {
 const excerpt = (text: string): string =>
   text.length <= EXCERPT_CHARACTERS ? text : `${text.slice(0, EXCERPT_CHARACTERS).toWellFormed()}…`
 
-/** Valid JSON, with every number as a string. No pattern spans a whole string, which may have megabytes. */
+/** Quotes every number in valid JSON. The regex never matches a whole string, because a string may be megabytes long. */
 function withQuotedNumbers(json: string): string {
   let inString = false
   return json.replace(/\\.|"|-?\d[\d.eE+-]*/g, (token) => {
@@ -156,7 +156,7 @@ function withQuotedNumbers(json: string): string {
   })
 }
 
-/** Undefined: the text is not JSON. */
+/** Returns undefined if the text is not JSON. */
 function parsed(text: string): unknown {
   try {
     return JSON.parse(text)
@@ -170,7 +170,7 @@ function fieldAt(root: unknown, path: readonly string[]): unknown {
   let value = root
   for (const step of path) {
     if (!isNested(value)) return undefined
-    // Not `length` of an array, nor anything inherited.
+    // Excludes an array's `length` and inherited properties.
     if (!Object.prototype.propertyIsEnumerable.call(value, step)) return undefined
     value = (value as Readonly<Record<string, unknown>>)[step]
   }

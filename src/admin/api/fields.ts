@@ -1,14 +1,14 @@
-// Fields that several operations share, and how a field gets its documentation.
+// Schema fields that several operations share, and helpers that attach documentation to a field.
 
 import * as z from 'zod/mini'
 
-/** With the text that the reference page and the OpenAPI description show. */
+/** Attaches the description that the reference page and the OpenAPI document show. */
 export function about<T extends z.ZodMiniType>(description: string, schema: T): T {
   z.globalRegistry.add(schema, { ...z.globalRegistry.get(schema), description })
   return schema
 }
 
-/** A shape that the OpenAPI description shows once, under this name. */
+/** Names a schema, so that the OpenAPI document defines it once and refers to it. */
 export function named<T extends z.ZodMiniType>(id: string, schema: T): T {
   z.globalRegistry.add(schema, { ...z.globalRegistry.get(schema), id })
   return schema
@@ -24,10 +24,10 @@ export const whole = (min = 0, max: number = Number.MAX_SAFE_INTEGER): z.ZodMini
 export const text = (charactersMax = 249): z.ZodMiniString =>
   z.string().check(z.minLength(1), z.maxLength(charactersMax))
 
-/** Ids of nodes and indexes of partitions. */
+/** The schema of a node id or partition index. */
 export const index = (): z.ZodMiniNumber => whole(0, INT32_MAX)
 
-/** What a list is asked for, page by page. */
+/** The pagination parameters of a list request. */
 export const page = (limitDefault: number, limitMax: number) => ({
   after: about(
     'Where the page starts: pass the `next` value of the previous page.',
@@ -39,7 +39,7 @@ export const page = (limitDefault: number, limitMax: number) => ({
 export const next = () =>
   about('Pass this value as the `after` parameter to get the next page; null on the last page.', z.nullable(z.string()))
 
-/** Bytes as JSON holds them. */
+/** The JSON representation of bytes. */
 export const jsonBytes = named(
   'Bytes',
   about(

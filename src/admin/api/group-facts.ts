@@ -1,4 +1,4 @@
-// What coordinators tell of many groups at once: one request per node and question, however many groups there are.
+// Fetches summaries of many groups from their coordinators, batching the requests per node.
 
 import { partitionsWithoutCommit } from '../../client/admin/groups.ts'
 import { KafkaError } from '../../client/client-error.ts'
@@ -22,15 +22,15 @@ import { mayDescribeGroup, mayDescribeTopic } from './visible.ts'
 type GroupRow = AnswerOf<(typeof groupOperations)['groups']>['groups'][number]
 type State = GroupRow['state']
 
-/** With it, several groups are asked for at once; later versions name topics by id only. */
+/** This OffsetFetch version supports multiple groups. Later versions identify topics by id only. */
 const OFFSETS_VERSION_MAX = 9
 
-/** So many that no node is long at one answer. */
+/** Small enough that one response does not block a node for long. */
 const GROUPS_PER_REQUEST = 100
 const OFFSETS_PER_REQUEST = 500
-/** To look at one is little work. */
+/** Processing one offset is cheap, so many count as one step. */
 const OFFSETS_PER_STEP = 50
-/** Share groups whose offsets are requested at the same time. */
+/** The number of share groups whose offsets are requested concurrently. */
 const SHARE_GROUPS_AT_ONCE = 50
 
 const NOT_FOUND = ErrorCode.GROUP_ID_NOT_FOUND
@@ -38,7 +38,7 @@ const NOT_FOUND = ErrorCode.GROUP_ID_NOT_FOUND
 export interface GroupList {
   /** The node that coordinates each group. */
   readonly coordinators: ReadonlyMap<string, number>
-  /** Every partition of the committed offsets has a coordinator that answered, and none moved meanwhile. */
+  /** True if the coordinator of every offsets topic partition responded and none moved during the listing. */
   readonly complete: boolean
 }
 
@@ -51,7 +51,7 @@ export async function listGroupsOf(here: Here): Promise<GroupList> {
     }),
   )
   const told = lists.flatMap(({ list }) => list ?? [])
-  // Who answered may not have heard of the first group's partitions yet.
+  // The nodes that responded may not know yet that the first group has created the offsets topic.
   const known = { groups: [], led: new Set<number>(), partitions: partitionsKnown(here) }
   return {
     coordinators: new Map(
@@ -63,14 +63,14 @@ export async function listGroupsOf(here: Here): Promise<GroupList> {
 
 const partitionsKnown = ({ admin }: Here): number => admin.partitionsOf(OFFSETS_TOPIC).length
 
-/** `topic`: only the groups that read it, with their lag there. */
+/** With `topic`, returns only the groups that consume that topic, with their lag on it. */
 export async function summariesOf(
   here: Here,
   groupIds: readonly string[],
   coordinators: ReadonlyMap<string, number>,
   { may, topic }: { readonly may: May; readonly topic?: string | undefined },
 ): Promise<{ readonly groups: readonly GroupRow[]; readonly complete: boolean }> {
-  /** Undefined: deleted meanwhile. */
+  /** The value is undefined if the group has been deleted since it was listed. */
   const groups = new Map<string, DescribedGroup | undefined>()
   const committed = new Map<string, readonly Committed[]>()
   const byNode = Map.groupBy(groupIds, (id) => coordinators.get(id) ?? -1)
@@ -90,7 +90,7 @@ export async function summariesOf(
   const turns = new Turns(here.timers)
   const counts = (name: string): boolean => (topic === undefined ? mayDescribeTopic(may, name) : name === topic)
   await keepTopics(turns, committed, counts)
-  // A response that comes late must not add offsets whose lag was not asked for.
+  // Copy the map, so that a late response cannot add offsets whose lag was not requested.
   const offsets = new Map(committed)
   const positions = [...offsets.values()].flatMap((list) => list.filter(({ shareLag }) => shareLag === undefined))
   const omitted = new Map<string, readonly TopicPartition[]>()
@@ -112,7 +112,7 @@ export async function summariesOf(
     if (group === undefined) continue
     const there = offsets.get(id)
     if (topic !== undefined && there?.length === 0 && !hasNow(group, topic)) continue
-    // ListGroups tells the id and the state; the rest takes DescribeGroups.
+    // ListGroups reveals the id and the state. The other fields require permission for DescribeGroups.
     const isDescribable = mayDescribeGroup(may, id)
     rows.push({
       id,
@@ -146,7 +146,7 @@ function hasNow({ members }: DescribedGroup, topic: string): boolean {
   return members.some(({ assignment }) => assignment.some((one) => one.topic === topic))
 }
 
-/** A group may remember partitions of topics that are gone. */
+/** Whether the partition still exists. A group may have offsets for deleted topics. */
 export function exists({ admin }: Here, { topic, partition }: TopicPartition): boolean {
   return partition < admin.partitionCount(topic)
 }
@@ -161,7 +161,7 @@ export function stateOf(text: string): State {
   return GROUP_STATES.find((state) => state === text) ?? 'Dead'
 }
 
-/** Without those that the node does not coordinate any more. */
+/** Adds the groups' descriptions to `found`, skipping groups that the node no longer coordinates. */
 async function describe(
   connection: BrokerConnection,
   ids: readonly string[],
@@ -204,7 +204,7 @@ async function askShareOffsets(
   }
 }
 
-/** Nobody says beforehand how much a group has committed: as many are asked for at once as those before them let expect. */
+/** The number of offsets per group is not known in advance, so each batch is sized from the average so far. */
 async function askCommitted(
   connection: BrokerConnection,
   groupIds: readonly string[],

@@ -1,4 +1,4 @@
-// The position of one group in each of its partitions: committed offsets, or for a share group its start offsets and delivery figures.
+// The position of one group in each of its partitions: committed offsets, or a share group's start offsets and delivery counts.
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import { partitionsWithoutCommit, unstartedQueue } from '../../client/admin/groups.ts'
@@ -64,7 +64,7 @@ async function consumerRows(
   }))
 }
 
-/** The partitions of the same topics that are not listed. */
+/** Returns the remaining partitions of the topics in `listed`. */
 function otherPartitions({ admin }: Here, listed: readonly TopicPartition[]): TopicPartition[] {
   return partitionsWithoutCommit(listed, [], (topic) => admin.partitionCount(topic))
 }

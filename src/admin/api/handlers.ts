@@ -1,4 +1,4 @@
-// Who carries out each operation; the compiler holds the table complete.
+// Maps each operation to its handler. The compiler checks that the table is complete.
 
 import { STEPS_PER_TURN, Turns } from '../../env/turns.ts'
 import { chaosHandlers } from './handlers/chaos.ts'

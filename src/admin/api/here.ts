@@ -1,4 +1,4 @@
-// What the operations work with: the node's own view of its cluster, and the Kafka protocol, which every node speaks.
+// The context of API handlers: the node's own view of the cluster, and a Kafka client to reach any node.
 
 import type { Cluster } from '../../client/cluster.ts'
 import type { Producer } from '../../client/producer/producer.ts'
@@ -23,10 +23,10 @@ export interface Here {
   readonly admin: ClusterAdmin
   /** The metadata, and a method for every controller command. */
   readonly controller: MetadataView
-  /** There before everything else: what it is for may keep the node from starting. */
+  /** Available before the node serves, because the data loss that it handles may keep the node from starting. */
   readonly losses: LossAdmin
   readonly timers: Timers
-  /** Undefined: there is no object store. */
+  /** Undefined if no object store is configured. */
   readonly cleaner: Pick<TierAdmin, 'check' | 'claim'> | undefined
   readonly kafka: KafkaAccess
   /** Absent only in tests. */
@@ -35,7 +35,7 @@ export interface Here {
   readonly watch: ClusterWatch
   readonly feed: Feed
   readonly reports: ChaosReports
-  /** Requests that scan records or list transactional ids: each may hold tens of megabytes. */
+  /** Limits concurrent requests that scan records or list transactional ids, because each may hold tens of megabytes. */
   readonly scans: Limiter
 }
 
@@ -51,7 +51,7 @@ export function withScanSlot<T>({ scans }: Here, scan: () => Promise<T>): Promis
   })
 }
 
-/** For every operation of a table, who carries it out. Throws ApiError, and what the Kafka client throws. */
+/** One handler for each operation of a table. Handlers throw ApiError or Kafka client errors. */
 export type Handlers<Table extends Readonly<Record<string, Operation>>> = {
   readonly [Name in keyof Table]: (
     input: OperationInput<Table[Name]>,
@@ -64,7 +64,7 @@ export type Handlers<Table extends Readonly<Record<string, Operation>>> = {
   ) => AnswerOf<Table[Name]> | Promise<AnswerOf<Table[Name]>>
 }
 
-/** Of a node that is yet to serve: all but `losses` is refused, with the reason. */
+/** The context of a node that is still starting. Using anything but `losses` and `timers` throws `NOT_READY` with the reason. */
 export function hereBeforeServing(there: Pick<Here, 'losses' | 'timers'>, reason: () => string): Here {
   const refuse = (): never => {
     throw new ApiError('NOT_READY', `the node does not know its cluster yet: ${reason()}`)
@@ -110,6 +110,6 @@ export function hereBeforeServing(there: Pick<Here, 'losses' | 'timers'>, reason
 export interface KafkaAccess {
   readonly cluster: Cluster
   readonly producer: Producer
-  /** Undefined: the node is down, or not known. */
+  /** Returns undefined if the node is down or unknown. */
   addressOf(nodeId: number): NetAddress | undefined
 }

@@ -1,4 +1,4 @@
-// From what a request says to what its operation takes; what is wrong is said with what was wanted.
+// Parses and validates a request's query and body against the operation's schemas. Errors say what was expected.
 
 import type * as z from 'zod/mini'
 import type { HttpRequest } from '../../env/http.ts'
@@ -36,7 +36,7 @@ export function bodyOf(schema: Fields | undefined, { body }: HttpRequest): unkno
 function parsed(text: string): unknown {
   try {
     return JSON.parse(text, (name, value: unknown) => {
-      // It would be passed over in silence.
+      // Validation would silently ignore this key.
       if (name === '__proto__') throw bad('there is no field __proto__')
       return value
     })
@@ -45,7 +45,7 @@ function parsed(text: string): unknown {
   }
 }
 
-/** A parameter is text; a field that takes numbers or truth values gets them. */
+/** Converts a query parameter's text to a number or boolean if the field's schema expects one. */
 function valueOf(schema: z.core.$ZodType, text: string): unknown {
   const { def } = (schema as z.core.$ZodTypes)._zod
   switch (def.type) {
@@ -80,7 +80,7 @@ function checked(schema: Fields, value: unknown, what: 'field' | 'parameter'): u
   throw bad(`${path.join('.')}: give ${wanted(json)}`)
 }
 
-/** The schema that a part of the value was held against; of a union, the union. */
+/** Returns the schema that applies at a path in the value. The search stops at a union. */
 function schemaAt(schema: z.core.$ZodType, [key, ...rest]: readonly string[]): z.core.$ZodType | undefined {
   if (key === undefined) return schema
   const { def } = (schema as z.core.$ZodTypes)._zod

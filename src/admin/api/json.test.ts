@@ -14,11 +14,11 @@ const VALUES: readonly unknown[] = [
   { only: undefined },
 ]
 
-test('the pieces are together what JSON.stringify gives', () => {
+test('the concatenated chunks equal the output of JSON.stringify', () => {
   for (const value of VALUES) assert.equal([...jsonPieces(value)].join(''), JSON.stringify(value))
 })
 
-test('a short answer comes whole, a long one in pieces that hold all of it', async () => {
+test('a short response is sent in one piece, and a long one in chunks without loss', async () => {
   const turns = new Turns(new NodeTimers())
   const short = await jsonInTurns(200, { a: [1] }, turns)
   assert.equal(short.body, '{"a":[1]}\n')

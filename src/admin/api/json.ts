@@ -1,10 +1,10 @@
-// Answers as JSON, written some pieces in each turn of the event loop: those of topics with thousands of partitions take megabytes.
+// Serializes JSON responses in chunks and yields to the event loop between them, because a response can be megabytes long.
 
 import type { HttpResponse } from '../../env/http.ts'
 import { STEP_BYTES, type Turns } from '../../env/turns.ts'
 
 const CONTENT_TYPE = 'application/json'
-/** A shorter answer is sent whole, with its length; of a longer one, this much is written at once. */
+/** The chunk size. A shorter response is sent in one piece, with a Content-Length. */
 const WRITE_CHARACTERS = 64 * 1024
 
 export async function jsonInTurns(status: number, value: unknown, turns: Turns): Promise<HttpResponse> {
@@ -32,10 +32,10 @@ async function* writes(value: unknown, turns: Turns): AsyncGenerator<string, voi
   yield `${text}\n`
 }
 
-/** Lists are what makes an answer long; they stand in it, or in an object of it. */
+/** Only arrays make a response long, and they occur at most this deep. */
 const DEPTH_MAX = 2
 
-/** Together what JSON.stringify gives, an item of a list at a time. */
+/** Yields the output of JSON.stringify in chunks, one array item at a time. */
 export function* jsonPieces(value: unknown, depth = 0): Generator<string, void, undefined> {
   if (typeof value !== 'object' || value === null || depth > DEPTH_MAX) {
     yield JSON.stringify(value)

@@ -6,7 +6,7 @@ import type { Here } from './here.ts'
 import { endsAhead, extentsOf } from './leaders.ts'
 
 export interface GroupPosition extends TopicPartition {
-  /** Null: only the end is wanted. */
+  /** Null if only the end offset is needed. */
   readonly committed: number | null
 }
 
@@ -17,8 +17,9 @@ export interface Lags {
 }
 
 /**
- * A ListOffsets request names a partition once, so each distinct offset takes a request. Those nearest to the end are asked for. For a
- * group further back, the count of the next offset ahead of it is subtracted, which is a lower bound.
+ * A ListOffsets request can name a partition only once, so each distinct offset needs its own request. Only this many offsets nearest
+ * the log end are queried. A group further behind uses the skipped count of the nearest queried offset ahead of it, which is a lower
+ * bound.
  */
 const OFFSETS_PER_PARTITION_MAX = 8
 
@@ -53,13 +54,13 @@ export async function lagsOf(here: Here, positions: Iterable<GroupPosition>): Pr
   }
 }
 
-/** What a group's lag leaves out. */
+/** The partitions without a committed offset, which a group's lag excludes, and the records that they retain. */
 export interface Uncommitted {
   readonly partitions: number
   readonly records: number | null
 }
 
-/** Asks once for the partitions without a commit of many groups. The returned function sums up those of one group. */
+/** Queries the uncommitted partitions of many groups in one pass. The returned function computes the totals for one group. */
 export async function uncommittedOf(
   here: Here,
   partitions: Iterable<TopicPartition>,
@@ -79,7 +80,7 @@ export async function uncommittedOf(
       : { uncommitted: { partitions: ofGroup.length, records: sumOfKnown(ofGroup.map(retained)) } }
 }
 
-/** Null if one of them is: a partial sum would look like progress. */
+/** Returns null if any value is null, because a partial sum would look like progress. */
 export function sumOfKnown(values: Iterable<number | null>): number | null {
   let sum = 0
   for (const value of values) {

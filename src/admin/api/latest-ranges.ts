@@ -1,4 +1,4 @@
-// Where the newest records of partitions begin. Markers and aborted records take offsets too, so N records may need more than N offsets.
+// Finds where the last N records of each partition start. Transaction markers and aborted records occupy offsets too.
 
 import { keyOf } from '../../client/partition-offsets.ts'
 import type { Here } from './here.ts'
@@ -6,9 +6,9 @@ import { endsAhead } from './leaders.ts'
 import type { ReadRange } from './record-pages.ts'
 
 const ROUNDS = 3
-/** Of one partition. Records further back are reached with the `older` cursor. */
+/** The maximum range per partition. Older records are reached with the `older` cursor. */
 const OFFSETS_MAX = 10_000
-/** How much a range grows that holds no record at all. */
+/** The growth factor for a range that contains no records. */
 const EMPTY_GROWTH = 8
 
 /** The ranges, extended backwards until each holds about `count` committed records. */

@@ -1,4 +1,4 @@
-// Asks the leaders of partitions, all at once and for a short time: a leader that does not tell leaves a gap, not an error.
+// Queries partition leaders in parallel with a short timeout. A leader that does not respond causes missing entries, not an error.
 
 import type { BrokerConnection } from '../../client/connection.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
@@ -11,14 +11,14 @@ import { ApiError } from '../errors.ts'
 import { poll, raceTimeout } from '../../env/retry.ts'
 import type { Here } from './here.ts'
 
-/** Longer than any healthy node takes, shorter than a person's patience. */
+/** Longer than any healthy node needs, but short enough for an interactive request. */
 export const ASK_MS_MAX = 1_500
 
 const PARTITIONS_PER_REQUEST = 100
 
 const EARLIEST = -2
 const LATEST = -1
-/** KIP-405: on the disk of the leader. */
+/** The ListOffsets timestamp for the first offset on the leader's local disk (KIP-405). */
 const EARLIEST_LOCAL = -4
 
 export interface PartitionExtent {
@@ -27,10 +27,10 @@ export interface PartitionExtent {
   readonly end: number
 }
 
-/** By `keyOf`; without those whose leader did not tell. */
+/** Keyed by `keyOf`. Partitions whose leader did not respond are missing. */
 export type ByPartition<T> = ReadonlyMap<string, T>
 
-/** Throws ApiError where there is no such topic, or where it lacks one of these partitions. */
+/** Throws ApiError if the topic or one of the partitions does not exist. */
 export function checkPartitions(here: Here, topic: string, indexes: Iterable<number>): void {
   const count = countOf(here, topic)
   for (const index of indexes) {
@@ -40,7 +40,7 @@ export function checkPartitions(here: Here, topic: string, indexes: Iterable<num
   }
 }
 
-/** Throws ApiError where there is no such topic. */
+/** Throws ApiError if the topic does not exist. */
 export function allPartitions(here: Here, topic: string): readonly TopicPartition[] {
   return Array.from({ length: countOf(here, topic) }, (_, partition) => ({ topic, partition }))
 }
@@ -83,7 +83,7 @@ export interface EndAhead {
   readonly skipped: number
 }
 
-/** `lagFrom`: a reader's offset, or -1. Each partition may be named once. */
+/** Fetches high watermarks and skipped counts. `lagFrom` is a consumer's offset, or -1. Each partition may appear only once. */
 export function endsAhead(
   here: Here,
   readers: readonly (TopicPartition & { readonly lagFrom: number })[],
@@ -110,12 +110,12 @@ export function endsAhead(
   })
 }
 
-/** Where the logs of their leaders begin on disk. */
+/** Fetches the first offset on each leader's local disk. */
 export function localStartsOf(here: Here, partitions: readonly TopicPartition[]): Promise<ByPartition<number>> {
   return offsetsAt(here, partitions, EARLIEST_LOCAL)
 }
 
-/** The first offsets whose records are not older than the time; -1: there is none. */
+/** Fetches each partition's first offset with a timestamp at or after `timestampMs`, or -1 if there is none. */
 export function offsetsAt(
   here: Here,
   partitions: readonly TopicPartition[],
@@ -139,7 +139,7 @@ export function offsetsAt(
   })
 }
 
-/** What the leader's replica takes on disk. */
+/** Fetches the size on disk of each leader's replica. */
 export function bytesOf(here: Here, partitions: readonly TopicPartition[]): Promise<ByPartition<number>> {
   return askLeaders(here, partitions, async (connection, led) => {
     const answer = await connection.request(describeLogDirs, () => ({
@@ -159,7 +159,7 @@ export function bytesOf(here: Here, partitions: readonly TopicPartition[]): Prom
 const TRIES = 3
 const PAUSE_MS = 300
 
-/** Asks again for what is missing: a leader that has just gone, or handed over, has a successor in a moment. */
+/** Retries until every partition has a result, because a leader that just failed or resigned is replaced quickly. */
 export function untilAllTold<T extends readonly (ReadonlyMap<string, unknown> | undefined)[]>(
   { kafka }: Here,
   count: number,
@@ -169,7 +169,7 @@ export function untilAllTold<T extends readonly (ReadonlyMap<string, unknown> | 
   return poll(kafka.cluster.env, { delay: PAUSE_MS, attemptsMax: TRIES, until }, ask)
 }
 
-/** Asks again while something is missing, for as long as one that does not answer may take. */
+/** Retries while the result is incomplete, for about as long as the timeout of a single request. */
 export function untilComplete<T extends { readonly complete: boolean }>(
   { kafka }: Here,
   ask: () => Promise<T>,
@@ -195,7 +195,7 @@ export async function askLeaders<T, Asked extends TopicPartition>(
   const leaders = await byLeader(here, partitions)
   await Promise.all(
     [...leaders].map(async ([leader, led]) => {
-      // Piece by piece, so that no node is long at one answer.
+      // Send batches, so that no single response blocks a node for long.
       for (let at = 0; at < led.length; at += PARTITIONS_PER_REQUEST) {
         const some = led.slice(at, at + PARTITIONS_PER_REQUEST)
         const answer = await askNode(here, leader, (connection) => ask(connection, some))
@@ -207,7 +207,7 @@ export async function askLeaders<T, Asked extends TopicPartition>(
   return found
 }
 
-/** Without those that nobody leads. */
+/** Groups partitions by leader, omitting leaderless partitions. */
 async function byLeader<Asked extends TopicPartition>(
   { admin, timers }: Here,
   partitions: readonly Asked[],
@@ -224,7 +224,7 @@ async function byLeader<Asked extends TopicPartition>(
   return leaders
 }
 
-/** Undefined where the node does not tell in time, or refuses. */
+/** Sends a request to one node. Returns undefined if the node is down, times out or returns an error. */
 export async function askNode<T>(
   { kafka }: Here,
   nodeId: number,

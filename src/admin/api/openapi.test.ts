@@ -1,4 +1,4 @@
-// The table of operations: paths that can be told apart, and a description that holds to the rules of OpenAPI 3.1.
+// Tests that operation paths are unambiguous and that the API description is valid OpenAPI 3.1.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -15,7 +15,7 @@ interface Described {
 
 const table: readonly Operation[] = Object.values(operations)
 
-test('no request fits two operations', () => {
+test('no request matches two operations', () => {
   const shapes = table.map(({ method, path }) => `${method} ${path.replaceAll(/\{\w+\}/g, '{}')}`)
   assert.equal(new Set(shapes).size, shapes.length)
   const fits = (path: string, other: string): boolean => {
@@ -28,7 +28,7 @@ test('no request fits two operations', () => {
   }
 })
 
-test('the description holds to OpenAPI 3.1', async () => {
+test('the description conforms to OpenAPI 3.1', async () => {
   const document = JSON.parse(JSON.stringify(await openApi(operations))) as {
     readonly openapi: string
     readonly paths: Readonly<Record<string, Readonly<Record<string, Described>>>>

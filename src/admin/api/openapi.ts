@@ -1,4 +1,4 @@
-// The OpenAPI description of the API, from the same table that serves it.
+// Generates the OpenAPI description from the same operation table that the router uses.
 
 import * as z from 'zod/mini'
 import { API_PATH } from '../api-path.ts'
@@ -7,7 +7,7 @@ import type { JsonSchema } from './wanted.ts'
 
 export type OperationTable = Readonly<Record<string, Operation>>
 
-/** Schemas with a name, by it. */
+/** Named schemas, keyed by name. */
 type Components = Record<string, JsonSchema>
 
 const DESCRIPTION = [
@@ -28,7 +28,7 @@ const ERROR = {
   required: ['error'],
 } as const
 
-/** `pause` after each operation, whose schemas take a while. */
+/** Awaits `pause` after each operation, because converting its schemas is slow. */
 export async function openApi(
   operations: OperationTable,
   pause: () => Promise<void> = () => Promise.resolve(),
@@ -105,7 +105,7 @@ function parametersOf(query: Operation['query'], components: Components): object
   }))
 }
 
-/** Parts with a name move to the components. */
+/** Converts a schema to JSON Schema, and moves its named subschemas to `components`. */
 export function schemaOf(
   schema: z.ZodMiniType,
   io: 'input' | 'output',
@@ -125,7 +125,7 @@ export function schemaOf(
 
 function moved(schema: JsonSchema, io: 'input' | 'output'): JsonSchema {
   const text = JSON.stringify(schema, (key, value: unknown) => {
-    // Answers may get further fields.
+    // Later versions may add fields to responses.
     if (key === 'additionalProperties' && value === false && io === 'output') return undefined
     if (typeof value === 'number' && Math.abs(value) === Number.MAX_SAFE_INTEGER) return undefined
     return key === '$ref' && typeof value === 'string' ? value.replace('#/$defs/', '#/components/schemas/') : value

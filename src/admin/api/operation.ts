@@ -1,5 +1,5 @@
-// What an operation of the HTTP API is, as data: from it come the routes, the validation, the types of the handlers, the reference
-// page and the OpenAPI description, and the types that the console reads.
+// The declarative definition of an HTTP API operation. Routes, validation, handler types, the reference page, the OpenAPI description
+// and the console's types are all derived from it.
 
 import type * as z from 'zod/mini'
 import type { AuditAction } from '../../security/audit.ts'
@@ -10,7 +10,7 @@ import type { ApiErrorCode } from '../errors.ts'
 export type Method = 'GET' | 'POST' | 'PATCH' | 'DELETE'
 export type Fields = z.ZodMiniObject
 
-/** Whatever is not a GET must say what the audit log records of it; `none` is for requests such as producing a record. */
+/** Every operation except a GET must declare its audit record. `none` is for requests such as producing a record. */
 export type Operation = OperationFacts &
   (
     | { readonly method: 'GET'; readonly audit?: undefined }
@@ -23,42 +23,42 @@ export type Operation = OperationFacts &
  */
 export type QuotaKind = 'request' | 'produce' | 'fetch' | 'mutation' | 'none'
 
-/** The audit record holds the path's parameters and what is listed here. A request with `dryRun` leaves none. */
+/** The audit record contains the path parameters and the fields listed here. A `dryRun` request is not audited. */
 export interface Audited {
   readonly action: AuditAction
   /** Fields of the body or the query. Never one that holds a secret. */
   readonly input?: readonly string[]
-  /** A list in the answer that names what was changed. */
+  /** The name of an array in the response that lists what was changed. */
   readonly list?: string
-  /** A boolean field of the request, without which it changes nothing. */
+  /** The name of a boolean request field. The request changes something, and is audited, only if it is true. */
   readonly onlyIf?: string
 }
 
 interface OperationFacts {
-  /** Below API_PATH; `{name}` stands for one segment, as text. */
+  /** Relative to API_PATH. `{name}` matches one path segment, as a string. */
   readonly path: string
-  /** What the caller must be allowed to do. */
+  /** The permissions that the caller needs. */
   readonly needs: Needs | NeedsOfNamed
   readonly quota: QuotaKind
-  /** The heading that it stands under. */
+  /** The heading under which the reference page lists the operation. */
   readonly subject: Subject
   readonly summary: string
-  /** What the fields don't tell. */
+  /** Additional documentation that the field descriptions do not cover. */
   readonly details?: string
   readonly query?: Fields
   readonly body?: Fields
-  /** JSON of this shape; absent: see `text`, or nothing (204). */
+  /** The schema of the JSON response. If absent, the response is `text` or empty (204). */
   readonly answer?: z.ZodMiniType
-  /** Answers text of this content type instead. */
+  /** The content type of a response that is text instead of JSON. */
   readonly text?: string
   readonly headers?: Readonly<Record<string, string>>
-  /** 200 where absent. */
+  /** Defaults to 200. */
   readonly status?: 201 | 204
-  /** Beside those that every operation may answer. */
+  /** Error codes in addition to those that any operation can return. */
   readonly errors?: readonly ApiErrorCode[]
 }
 
-/** This on the topic, group or transactional id that the path names, or the request is refused before anybody looks for it. */
+/** The ACL operation required on the topic, group or transactional id in the path. It is checked before the resource is looked up. */
 export interface NeedsOfNamed {
   readonly named:
     | { readonly topic: AclOperation }
@@ -67,10 +67,10 @@ export interface NeedsOfNamed {
   readonly each?: NeedsOfEach
 }
 
-/** Whether the caller may do it: the door that handlers ask for what the path does not name. */
+/** Returns whether the caller is authorized. Handlers use it for resources that the path does not name. */
 export type May = (operation: AclOperation, resource: AclResource, name: string) => boolean
 
-/** Who the caller is to this node, and how it changes that. */
+/** The caller's identity on this node, with methods to log in and out. */
 export interface Visit {
   readonly who: { readonly principal: string | null; readonly by: WayIn; readonly ways: ('password' | 'token')[] }
   /** Fails with ApiError. */
@@ -91,7 +91,7 @@ export type Subject =
   | 'Chaos reports'
   | 'The API itself'
 
-/** The names in braces of a path. */
+/** The `{name}` parameters of a path. */
 export type ParamsOf<Path extends string> = Path extends `${string}{${infer Name}}${infer Rest}`
   ? { readonly [K in Name]: string } & ParamsOf<Rest>
   : unknown
@@ -102,12 +102,12 @@ export interface OperationInput<O extends Operation> {
   readonly body: ValueOf<O['body']>
 }
 
-/** The query as a caller writes it; on its way all of it is text. */
+/** The query parameters as a caller supplies them. On the wire they are all strings. */
 export type QueryOf<O extends Operation> = O extends { query: infer Schema extends z.ZodMiniType }
   ? { readonly [K in keyof z.input<Schema>]?: string | number | boolean | undefined }
   : unknown
 
-/** The body as a caller writes it: what has a default may be left out. */
+/** The request body as a caller supplies it. Fields with a default are optional. */
 export type BodyOf<O extends Operation> = O extends { body: infer Schema extends z.ZodMiniType }
   ? Frozen<{
       [K in keyof z.input<Schema>]:
@@ -124,7 +124,7 @@ export type AnswerOf<O extends Operation> = O extends { answer: infer Schema ext
     ? string | AsyncIterable<string>
     : void
 
-/** As read by others: what a handler gives is not theirs to change. */
+/** Deeply readonly, so that callers cannot modify what a handler returns. */
 export type Frozen<T> = T extends readonly (infer Item)[]
   ? readonly Frozen<Item>[]
   : T extends object

@@ -1,4 +1,4 @@
-// The one table of what the HTTP API can do.
+// The table of all HTTP API operations.
 
 import type { Method } from './operation.ts'
 import { chaosOperations } from './operations/chaos.ts'

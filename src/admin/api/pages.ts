@@ -1,17 +1,17 @@
-// Pages of lists that are ordered by name.
+// Pagination of lists that are sorted by name.
 
 import type { Turns } from '../../env/turns.ts'
 import { firstNames } from '../names.ts'
 
 export interface PageOfNames {
   readonly items: readonly string[]
-  /** Null at the end. */
+  /** The cursor for the next page, or null on the last page. */
   readonly next: string | null
-  /** On all pages. */
+  /** The number of matches on all pages. */
   readonly total: number
 }
 
-/** By code unit; `search` in whatever case. */
+/** Returns one page of names, sorted by code unit. `search` is case-insensitive. */
 export async function pageOfNames(
   turns: Turns,
   names: Iterable<string>,

@@ -10,7 +10,7 @@ export interface PathParams {
   readonly query: string
 }
 
-/** `pattern`: the segments of an operation's path, which `segments` match. Throws ApiError `BAD_REQUEST`. */
+/** `pattern` is the operation's path split into segments, and must match `segments`. Throws ApiError `BAD_REQUEST`. */
 export function pathParams(pattern: readonly string[], segments: readonly string[], query: string): PathParams {
   const rest = new URLSearchParams(query)
   const params: Record<string, string> = {}

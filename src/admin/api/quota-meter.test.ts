@@ -1,4 +1,4 @@
-// The rates that HTTP callers get, in simulated time.
+// Tests the throughput that quotas allow HTTP callers, in simulated time.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -22,7 +22,7 @@ function limited(name: ClientQuotaName, value: number) {
   return { simulation, env, meter }
 }
 
-test('parallel producers that ignore Retry-After get the rate of their quota together', async () => {
+test('parallel producers that ignore Retry-After together get only the rate of their quota', async () => {
   const { simulation, env, meter } = limited('producer_byte_rate', 100_000)
   const body = 'x'.repeat(50_000)
   let bytes = 0

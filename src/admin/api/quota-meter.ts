@@ -1,7 +1,7 @@
-// Holds one HTTP request to its caller's client quotas, using the same token buckets as that user's Kafka clients on this node.
+// Enforces the caller's client quotas on one HTTP request, using the same token buckets as that user's Kafka clients on this node.
 //
-// HTTP has no connection to mute, so a caller in debt is held before its next request starts: delayed if the debt is short, and otherwise
-// refused with status 429 and Retry-After.
+// HTTP has no connection to mute, so a caller over quota is throttled before its next request starts. A short throttle time delays
+// the request, and a long one rejects it with status 429 and Retry-After.
 
 import { assert } from '../../base/assert.ts'
 import type { ClientQuotas } from '../../broker/quotas/client-quotas.ts'
@@ -30,7 +30,7 @@ const QUOTAS_OF: Readonly<Record<QuotaKind, readonly ClientQuotaName[]>> = {
 
 /** A request that would have to wait longer is refused, so that throttled callers do not hold the port's few connections. */
 const DELAY_MS_MAX = 2_000
-/** An operation runs over many turns of the event loop and several nodes, so its time is estimated: this much, plus its bytes. */
+/** An operation spans many event loop turns and several nodes, so its request time is estimated as this base plus a cost per byte. */
 const REQUEST_MS = 1
 const BYTES_PER_MS = 100_000
 const PERCENT_PER_MS = 100 / 1000
@@ -41,7 +41,7 @@ interface Debt {
 }
 
 export class QuotaMeter {
-  /** Undefined while the node does not know its cluster, and so no quotas. */
+  /** Undefined until the node has loaded the cluster metadata, which holds the quotas. */
   readonly #node: NodeQuotas | undefined
   readonly #user: string
   readonly #kind: QuotaKind
@@ -54,7 +54,7 @@ export class QuotaMeter {
     this.#kind = kind
   }
 
-  /** Resolves when the request may start, and charges it. Fails with ApiError where that would take too long. */
+  /** Resolves when the request may start, and charges it. Rejects with ApiError if the delay would be too long. */
   async admit(body: string): Promise<void> {
     let delayedMs = 0
     for (let debt = this.#debt(); debt !== undefined; debt = this.#debt()) {
@@ -62,20 +62,20 @@ export class QuotaMeter {
       if (delayedMs > DELAY_MS_MAX) throw this.#refusal(debt)
       await this.#waitFor(debt)
     }
-    // In the same turn as the check, so that requests which waited together are not all let in.
+    // Charge synchronously after the check, so that requests that waited together are not all admitted.
     const bytes = Buffer.byteLength(body)
     this.#add('producer_byte_rate', bytes)
     this.#addTime(REQUEST_MS + bytes / BYTES_PER_MS)
   }
 
-  /** Throws ApiError where the fetch quota was used up while the request waited for its turn to read. */
+  /** Throws ApiError if the fetch quota was exhausted while the request waited for a scan slot. */
   beginFetch(): void {
     assert(this.#kind === 'fetch', 'an operation that reads records declares the quota "fetch"')
     const debt = this.#debt(['consumer_byte_rate'])
     if (debt !== undefined && debt.waitMs > DELAY_MS_MAX) throw this.#refusal(debt)
   }
 
-  /** Charges bytes read from partitions, whether a filter keeps their records or not. False: the quota is used up, so read no more. */
+  /** Charges bytes read from partitions, including filtered-out records. Returns false if the quota is exhausted and reading must stop. */
   fetched(bytes: number): boolean {
     assert(this.#kind === 'fetch', 'an operation that reads records declares the quota "fetch"')
     this.#add('consumer_byte_rate', bytes)
@@ -90,12 +90,12 @@ export class QuotaMeter {
     this.#mutations = partitions
   }
 
-  /** The request was rejected without changing anything. */
+  /** Refunds the mutation quota of a request that was rejected without changing anything. */
   refund(): void {
     if (this.#mutations !== undefined) this.mutates(0)
   }
 
-  /** Charges the response. One that is sent in pieces, such as a stream, slows down while the request quota is used up. */
+  /** Charges for the response. A streamed response is slowed down while the request quota is exhausted. */
   charged(response: HttpResponse): HttpResponse {
     const { body } = response
     if (typeof body !== 'string' && !(body instanceof Uint8Array)) {
@@ -114,7 +114,7 @@ export class QuotaMeter {
     }
   }
 
-  /** Looked up each time: quotas change, and unused buckets are dropped, while a stream lasts. */
+  /** Not cached, because quotas can change and unused buckets can be dropped during a stream. */
   #usage(name: ClientQuotaName): QuotaUsage | undefined {
     const quotas = this.#node?.quotas
     if (quotas?.isAny !== true || !QUOTAS_OF[this.#kind].includes(name)) return undefined
@@ -129,7 +129,7 @@ export class QuotaMeter {
     this.#add('request_percentage', ms * PERCENT_PER_MS)
   }
 
-  /** The longest one. */
+  /** Returns the exceeded quota with the longest throttle time, if any. */
   #debt(names: readonly ClientQuotaName[] = QUOTAS_OF[this.#kind]): Debt | undefined {
     return names
       .flatMap((name) => this.#usage(name) ?? [])

@@ -18,7 +18,7 @@ import type { ScannedRecord } from './record-scan.ts'
 
 type DecodedFields = Pick<RecordJson, 'keyDecoded' | 'valueDecoded'>
 
-/** Raw records stay readable while the registry has no leader. */
+/** This timeout keeps raw records readable while the registry has no leader. */
 const LOOKUP_MS_MAX = 2000
 const OVER_LIMIT = 'the response reached its limit on decoding; ask for fewer records'
 
@@ -55,7 +55,7 @@ export class BrowserDecoding {
     })
   }
 
-  /** What the filters see of the first records, at least one. */
+  /** Decodes a prefix of `records`, at least one record, into the form that the filters test. */
   async forFilters(records: readonly LogRecord[], untilMs: number): Promise<ScannedRecord[]> {
     const results = await this.#decoder.decode(this.#topic, records, untilMs)
     return results.map((decoded, i) => {

@@ -27,7 +27,7 @@ interface EncodedRecord {
   readonly warnings: string[]
 }
 
-/** A record does not wait longer for a warning. */
+/** The longest that a produce request waits for the subject lookup, which only serves a warning. */
 const WARNING_MS_MAX = 1000
 
 const bad = (message: string): ApiError => new ApiError('BAD_REQUEST', message)
@@ -117,7 +117,7 @@ async function latestSchema(
   }
 }
 
-/** False also if the registry does not tell the caller in time: producing must not depend on the registry. */
+/** Also returns false if the lookup fails or times out, because producing must not depend on the registry. */
 async function hasSubject(here: Here, requester: Requester | undefined, subject: string): Promise<boolean> {
   const { registry, admin, timers } = here
   if (registry === undefined || requester === undefined) return false

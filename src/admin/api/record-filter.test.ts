@@ -1,4 +1,4 @@
-// Filters by header and JSON field select exactly the records that they name.
+// Tests that header and JSON field filters select exactly the matching records.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ const bytes = (text: string | null): Uint8Array | null => (text === null ? null 
 const hasField = (value: string | null, jsonPath: string, jsonValue?: string): boolean =>
   new RecordFilter({ jsonPath, jsonValue }).matches({ key: null, value: bytes(value), headers: [] })
 
-test('key and value must be those of one header', () => {
+test("a header filter's key and value must match the same header", () => {
   const headers = [
     { key: Buffer.from('a'), value: bytes('1') },
     { key: Buffer.from('a'), value: bytes('2') },
@@ -29,7 +29,7 @@ test('numbers are compared by their digits', () => {
   assert.ok(hasField(value, 'zero', '0') && !hasField(value, 'zero', '') && !hasField(value, 'zero', '0x0'))
 })
 
-test('paths lead into objects and arrays, and to nothing inherited', () => {
+test('paths select from objects and arrays, but never inherited properties', () => {
   const value = '{"a":[{"b.c":"x"},null,true],"$id":"7"}'
   assert.ok(hasField(value, '$.a[0]["b.c"]', 'x') && hasField(value, '$id', '7'))
   assert.ok(hasField(value, 'a.1', 'null') && hasField(value, 'a[2]', 'true') && hasField(value, 'a'))
@@ -54,7 +54,7 @@ test('conditions compare numbers exactly, however they are spelled', () => {
   assert.ok(hasField('{"a":">5"}', 'a', '">5"') && hasField('{"a=b":1}', '["a=b"]=1'))
 })
 
-test("another query language's spelling is refused with ours", () => {
+test("another query language's syntax is rejected with a hint at the supported syntax", () => {
   const cases = {
     'total=>5': /write total>=5/,
     'name~M': /patterns/,
@@ -75,7 +75,7 @@ test('the path . is the whole text, JSON or not', () => {
   assert.ok(!hasField('order-47110', '.=order-4711') && !hasField(null, '.'))
 })
 
-test('text is found however JSON spells it', () => {
+test('text is found regardless of how JSON escapes it', () => {
   const contains = (value: string, text: string): boolean =>
     new RecordFilter({ contains: text }).matches({ key: null, value: bytes(value), headers: [] })
   assert.ok(contains('{"n":"M\\u00FCller"}', 'Müller') && contains('"\\ud83d\\ude00"', '😀'))

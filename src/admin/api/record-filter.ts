@@ -18,7 +18,7 @@ export interface FilterQuery {
   readonly jsonIn?: 'key' | 'value' | undefined
 }
 
-/** A key or value that was decoded holds its JSON. */
+/** If the key or value was decoded, its bytes are the decoded JSON. */
 export interface FilteredRecord extends FramedRecord {
   readonly isKeyDecoded?: boolean
 }
@@ -37,7 +37,7 @@ export class RecordFilter {
     if (jsonValue !== undefined && jsonPath === undefined) {
       throw new ApiError('BAD_REQUEST', 'jsonValue needs jsonPath, the field to compare it with')
     }
-    // The cheapest come first.
+    // Apply the cheapest filters first.
     if (key !== undefined) this.#filters.push(this.#byKey(key))
     if ((headerKey ?? headerValue) !== undefined) {
       this.#filters.push(this.#byHeader(headerKey, headerValue))
@@ -53,7 +53,7 @@ export class RecordFilter {
     return this.#filters.every((filter) => filter(record))
   }
 
-  /** What the filters could not test, of the records so far. */
+  /** Reports the records so far that the filters could not test. */
   report(): FilterReport {
     const { counts, example, similarPath } = this.#field ?? {}
     const hints = { ...(example && { example }), ...(similarPath && { similarPath }) }
@@ -94,7 +94,7 @@ export class RecordFilter {
 
 const isBinary = (bytes: Uint8Array | null): boolean => bytes !== null && plainTextOf(bytes) === undefined
 
-/** Without a text, everything is equal to it. */
+/** If `text` is undefined, the predicate matches everything. */
 function equalTo(text: string | undefined): (bytes: Uint8Array | null) => boolean {
   if (text === undefined) return () => true
   const wanted = Buffer.from(text, 'utf8')

@@ -1,4 +1,4 @@
-// Header keys cross JSON unchanged, or are refused.
+// Tests that header keys survive conversion to and from JSON, or are rejected.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -32,7 +32,7 @@ function headerKeyJson(bytes: Uint8Array): { readonly key: string; readonly keyB
   return { key: buffer.toString('utf8'), keyBase64: buffer.toString('base64') }
 }
 
-/** Control characters but tab, line feed and carriage return. */
+/** Matches control characters other than tab, line feed and carriage return. */
 const CONTROL = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f]/
 
 export function bytesJson(bytes: Uint8Array | null): RecordJson['value'] {
@@ -42,7 +42,7 @@ export function bytesJson(bytes: Uint8Array | null): RecordJson['value'] {
   return { base64: Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64') }
 }
 
-/** Undefined: the bytes are binary. */
+/** Returns undefined if the bytes are binary. */
 export function plainTextOf(bytes: Uint8Array): string | undefined {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()
   if (CONTROL.test(text)) return undefined
@@ -50,7 +50,7 @@ export function plainTextOf(bytes: Uint8Array): string | undefined {
   return text.includes('\ufffd') ? tryDecodeUtf8(bytes) : text
 }
 
-/** What a caller gives for a record. Throws ApiError. */
+/** Converts a request's key, value or header value from text or base64 to bytes. Throws ApiError. */
 export function bytesFrom(
   text: string | null | undefined,
   { base64, field }: { readonly base64: boolean; readonly field: string },

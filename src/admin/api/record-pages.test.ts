@@ -1,4 +1,4 @@
-// The cursor to older records never passes over one that was not returned.
+// Tests that the `older` cursor never skips a record that was not returned.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -14,7 +14,7 @@ function older(returned: readonly number[], matched: number, scannedTo: number):
   return olderOffsets([range], result, matched).get(0)
 }
 
-test('records that did not fit the response, or were not scanned, are still to come', () => {
+test('records that did not fit the response, or were not scanned, remain for the next page', () => {
   assert.equal(older([2, 3, 4, 5], 6, 6), 2)
   assert.equal(older([], 6, 6), 6)
   assert.equal(older([0, 1], 2, 2), 6)

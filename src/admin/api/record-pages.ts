@@ -8,7 +8,7 @@ export interface ReadRange extends ScanRange {
 
 type Offsets = ReadonlyMap<number, number>
 
-/** `0:120,1:98` */
+/** Formats offsets as `partition:offset` pairs, such as `0:120,1:98`. */
 export function offsetsText(offsets: Offsets): string {
   return [...offsets].map(([partition, offset]) => `${partition}:${offset}`).join(',')
 }

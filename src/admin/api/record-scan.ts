@@ -1,5 +1,5 @@
-// Looks through partitions of a topic for records, from given offsets on, until enough are found, everything was looked at, or
-// the request's share of bytes and time is used up. Where it stopped is part of the result, so that the next request goes on there.
+// Scans partitions of a topic from given offsets until enough records match, the ranges are exhausted, or the request's byte or time
+// budget is used up. The result includes the positions from which the next request continues.
 
 import { AbortedFilter } from '../../client/consumer/aborted-filter.ts'
 import type { Isolation } from '../../client/consumer/consumer-options.ts'
@@ -28,12 +28,12 @@ export interface ScanRequest {
   readonly partitions: readonly ScanRange[]
   readonly isolation: Isolation
   readonly limit: number
-  /** The last ones that are found rather than the first. */
+  /** If true, returns the last matching records instead of the first. */
   readonly newest: boolean
-  /** Gives what `matches` sees in place of the first records, at least one. Undefined: it sees the records themselves. */
+  /** Decodes a prefix of the records, at least one, for `matches`. If undefined, `matches` gets the raw records. */
   readonly decode?: ((records: readonly LogRecord[], untilMs: number) => Promise<readonly ScannedRecord[]>) | undefined
   readonly matches: (record: ScannedRecord) => boolean
-  /** Told the size of each piece that was fetched. False: the caller's quota is used up, so the scan ends with that piece. */
+  /** Called with the size of each fetched chunk. Returning false (quota exhausted) ends the scan after that chunk. */
   readonly onRead: (bytes: number) => boolean
 }
 
@@ -45,30 +45,30 @@ export interface ScanRange {
 }
 
 export interface ScanResult {
-  /** Merged by their timestamps; those of one partition in their order. */
+  /** Merged by timestamp. Records of the same partition stay in offset order. */
   readonly records: readonly Found[]
   readonly next: ReadonlyMap<number, number>
-  /** Nothing is left of the ranges. */
+  /** True if all ranges have been consumed. */
   readonly done: boolean
   readonly scanned: number
 }
 
 const FETCH_BYTES_MAX = 512 * 1024
 const PARTITION_BYTES_MAX = 128 * 1024
-/** So few that no leader is long at one answer. */
+/** Small enough that one fetch does not block a leader for long. */
 const PARTITIONS_PER_FETCH = 100
 const PAUSE_MS = 100
 const DECODED_AT_ONCE = 1000
 
-/** One partition on the way. */
+/** The scan state of one partition. */
 interface Progress {
   readonly partition: number
   readonly to: number
   /** The next offset to fetch. */
   position: number
-  /** The latest timestamp up to here: no record comes before one that stands before it. */
+  /** The highest timestamp so far. Sorting by it keeps a partition's records in offset order. */
   latestMs: number
-  /** Found and not taken yet, oldest first; none where the newest are asked for, which are kept together. */
+  /** Matches not yet moved to the result, oldest first. Unused in a scan for the newest records, which share one list. */
   readonly found: Found[]
 }
 
@@ -86,9 +86,9 @@ class Scan {
   readonly #request: ScanRequest
   readonly #turns: Turns
   readonly #partitions: readonly Progress[]
-  /** Those of which more has to be read before anything else can be said. */
+  /** Partitions that must be fetched before the merge can continue. */
   readonly #hungry: Set<Progress>
-  /** Those of which something was found, by the time of the first. */
+  /** Partitions with buffered matches, ordered by the timestamp of their first match. */
   readonly #heads = new Heap<Progress>((a, b) => headMs(a) < headMs(b))
   #newest: Placed[] = []
   readonly #records: Found[] = []
@@ -125,7 +125,7 @@ class Scan {
       await this.#fetch()
     }
     if (this.#request.newest) this.#takeNewest()
-    // What was found of some partitions while others were still to be read: as far as it goes.
+    // Also return the buffered matches that fit, even if other partitions were not read to the end.
     else while (this.#take());
     return {
       records: this.#records,
@@ -137,7 +137,7 @@ class Scan {
     }
   }
 
-  /** The oldest record that was found; false where there is none, or no room for it. */
+  /** Moves the oldest buffered match to the result. Returns false if there is none or it does not fit. */
   #take(): boolean {
     const oldest = this.#heads.pop()
     const record = oldest?.found[0]
@@ -154,7 +154,7 @@ class Scan {
     return true
   }
 
-  /** What is next to do with it. */
+  /** Queues the partition for merging if it has matches, or otherwise for fetching. */
   #sort(one: Progress): void {
     if (one.found.length > 0) this.#heads.push(one)
     else if (one.position < one.to) this.#hungry.add(one)
@@ -170,12 +170,12 @@ class Scan {
     this.#records.reverse()
   }
 
-  /** Sorting keeps the order of those of one partition. */
+  /** Keeps only the newest `limit` matches. The stable sort preserves each partition's order. */
   #keepNewest(): void {
     this.#newest = this.#newest.toSorted((a, b) => a.latestMs - b.latestMs).slice(-this.#request.limit)
   }
 
-  /** From their leaders at once; where none can tell, a little later again. Whoever got nothing is asked for after all others. */
+  /** Fetches from the leaders in parallel, and pauses if none returns data. Partitions without a match go to the back of the queue. */
   async #fetch(): Promise<void> {
     const { admin, kafka } = this.#here
     const { topic } = this.#request
@@ -196,7 +196,7 @@ class Scan {
     await sleepFor(timers, PAUSE_MS)
   }
 
-  /** Whether anything came of it. */
+  /** Returns whether any partition made progress. */
   async #fetchFrom(leader: number, partitions: readonly Progress[]): Promise<boolean> {
     const { kafka } = this.#here
     const { topic } = this.#request
@@ -259,7 +259,7 @@ class Scan {
     }
   }
 
-  /** Returns the first record for which decoding left no time, if any. */
+  /** Decodes and filters the records. If decoding runs out of time, returns the first unprocessed record. */
   async #lookThrough(
     progress: Progress,
     records: readonly LogRecord[],
@@ -299,7 +299,7 @@ class Scan {
   }
 }
 
-/** So that few records are not sorted again and again. */
+/** Extra matches to buffer, so that a small limit does not cause constant sorting. */
 const KEPT_MORE = 200
 
 function headMs({ found: [head] }: Progress): number {

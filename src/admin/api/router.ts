@@ -1,4 +1,4 @@
-// Finds the operation that a request asks for, checks what it says, and answers what the handler gives.
+// Routes a request to its operation, authorizes and validates it, and turns the handler's result into a response.
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { Logger } from '../../env/env.ts'
@@ -38,7 +38,7 @@ interface Served {
 
 export type Router = (request: HttpRequest, here: Here, caller: Caller) => Promise<HttpResponse>
 
-/** `log`: for the audit records. */
+/** `log` receives the audit records. */
 export function apiRouter(log: Logger): Router {
   const routes = routesOf()
   return async (request, here, caller) => {
@@ -57,7 +57,7 @@ function refusalOf(error: unknown): ApiError | undefined {
   return error instanceof ApiError ? error : fromClient(error)
 }
 
-/** Who is somebody else may be allowed more. */
+/** Suggests authenticating when an anonymous caller is denied. */
 function hint({ status }: ApiError, { visit }: Caller): string {
   const { by, ways } = visit.who
   return status === 403 && by === 'nothing' && ways.length > 0 ? '; authenticate as a user who is authorized' : ''

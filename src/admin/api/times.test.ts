@@ -1,10 +1,10 @@
-// Programs name times in two ways, and people's other ones are refused: the node does not know their clock.
+// The API accepts two timestamp formats. Human-friendly formats are rejected, because the node does not know the caller's clock.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { timeOf } from './times.ts'
 
-test('numbers are milliseconds, whatever they are; dates are those of ISO 8601', () => {
+test('numbers are always milliseconds, and dates must be ISO 8601', () => {
   for (const [given, timeMs] of [
     [1_798_033_569, 1_798_033_569],
     ['1798033569', 1_798_033_569],

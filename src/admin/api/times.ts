@@ -1,14 +1,14 @@
-// Points in time as callers write them.
+// Parses timestamps in API requests.
 
 import { parsePointInTime } from '../../base/point-in-time.ts'
 import { localClock } from '../../env/node/dates.ts'
 import { ApiError } from '../errors.ts'
 
-/** Milliseconds since 1970; what was before is as good as 1970. A number is never anything else here. Throws ApiError. */
+/** Returns milliseconds since 1970, clamped to 0. A number always means milliseconds. Throws ApiError. */
 export function timeOf(given: string | number, field: string): number {
   if (typeof given === 'number') return Math.max(0, given)
   if (/^\d{1,15}$/.test(given)) return Number(given)
-  // Programs should not write what only people do.
+  // The API accepts only ISO 8601, not the other formats that `parsePointInTime` supports.
   const isIso = /^\d{4}-\d\d(-\d\d([T ]\d\d:\d\d.*)?)?$/.test(given)
   const found = isIso ? parsePointInTime(given, localClock) : undefined
   if (found?.ok === true) return Math.max(0, found.timeMs)

@@ -1,4 +1,4 @@
-// What coordinators and partition leaders report of transactions. A node that does not respond leaves a gap, not an error.
+// Queries coordinators and partition leaders about transactions. An unresponsive node causes missing entries, not an error.
 
 import { throwIfError } from '../../client/client-error.ts'
 import { isComplete, whileLeading } from '../../client/admin/group-list.ts'
@@ -21,13 +21,13 @@ export interface TransactionFilter {
 /** ListTransactions has no pages, and a node may coordinate a million ids. */
 const LIST_MS_MAX = 10_000
 const IDS_PER_REQUEST = 100
-/** In steps of `Turns`. */
+/** The cost of one id, in steps of `Turns`. */
 const STEPS_PER_ID = 0.1
 
-/** Zero until the first transactional producer starts. Asking for a coordinator would create the topic. */
+/** The partition count of the transaction state topic: 0 until the first transactional producer starts. FindCoordinator would create it. */
 export const shardCount = ({ admin }: Here): number => admin.partitionCount(TRANSACTIONS_TOPIC)
 
-/** The coordinator of each id. `complete`: every shard has a coordinator that responded, and none moved meanwhile. */
+/** Maps each id to its coordinator. `complete` is true if the coordinator of every partition responded and none moved meanwhile. */
 export async function listTransactionalIds(
   here: Here,
   filter: TransactionFilter,
@@ -60,7 +60,7 @@ export async function listTransactionalIds(
   return { coordinators, complete: isComplete([...lists, known]) }
 }
 
-/** In the order of `ids`, without those that have expired. `complete`: every coordinator responded. */
+/** Returns descriptions in the order of `ids`, omitting expired ids. `complete` is true if every coordinator responded. */
 export async function describeTransactionalIds(
   here: Here,
   ids: readonly string[],
@@ -87,7 +87,7 @@ export interface StableEnd extends TopicPartition {
   readonly highWatermark: number
 }
 
-/** By `keyOf`, without the partitions whose leader did not respond. */
+/** Fetches last stable offsets and high watermarks, keyed by `keyOf`. Omits partitions whose leader did not respond. */
 export async function stableEnds(here: Here, partitions: readonly TopicPartition[]): Promise<ByPartition<StableEnd>> {
   // In this order, records that arrive in between cannot make a partition look held back.
   const ends = await endsOf(here, partitions)
@@ -114,7 +114,7 @@ export function mostHeldBack(ends: Iterable<StableEnd>): StableEnd[] {
     .slice(0, HOLDERS_MAX)
 }
 
-/** The id of the producer whose transaction holds back each partition; null where it has ended meanwhile. */
+/** Finds the producer id whose transaction holds back each partition, or null if that transaction has since ended. */
 export function transactionHoldersOf(here: Here, held: readonly StableEnd[]): Promise<ByPartition<number | null>> {
   const stableAt = new Map(held.map((one) => [keyOf(one), one.lastStableOffset]))
   return askLeaders(here, held, async (connection, led) => {

@@ -19,7 +19,7 @@ export const mayDescribeTopic = (may: May, name: string): boolean => may(describ
 export const mayDescribeGroup = (may: May, id: string): boolean => may(describe, group, id)
 export const mayDescribeTransaction = (may: May, id: string): boolean => may(describe, transactionalId, id)
 
-/** Decides by the ACLs of this moment, so a stream makes a new one each time. */
+/** The filter caches an ACL decision, so a stream must create a new filter each time. */
 export function eventFilter(may: May, admin: Pick<ClusterAdmin, 'topics'>): (event: Event) => boolean {
   let seesAll: boolean | undefined
   return ({ kind, fields }) => {
@@ -45,7 +45,7 @@ export function eventFilter(may: May, admin: Pick<ClusterAdmin, 'topics'>): (eve
 
 function mayDescribeAll(may: May, admin: Pick<ClusterAdmin, 'topics'>): boolean {
   if (!mayDescribeTopic(may, ANY_NAME) || !mayDescribeGroup(may, ANY_NAME)) return false
-  // An ACL that denies wins over the wildcard.
+  // A deny ACL overrides the wildcard.
   for (const name of admin.topics()) if (!mayDescribeTopic(may, name)) return false
   return true
 }
@@ -54,7 +54,7 @@ export function seriesFilter(may: May): SeriesFilter {
   return (label, value) => {
     if (label === 'topic') return mayDescribeTopic(may, value)
     if (label === 'group') return mayDescribeGroup(may, value)
-    // As DescribeClientQuotas asks.
+    // DescribeClientQuotas requires the same ACL.
     return label !== 'user' || may(describeConfigs, cluster, CLUSTER_NAME)
   }
 }

@@ -1,8 +1,8 @@
-// What a field takes, in words: for whoever sent something else, and for the reference page.
+// Describes in words what a field accepts, for validation errors and the reference page.
 
 import * as z from 'zod/mini'
 
-/** As much of JSON Schema as the operations' schemas become. */
+/** The subset of JSON Schema that the operations' schemas use. */
 export interface JsonSchema {
   readonly $ref?: string
   readonly type?: string | readonly string[]
@@ -21,12 +21,12 @@ export interface JsonSchema {
   readonly maxLength?: number
 }
 
-/** As callers send it. */
+/** Returns the JSON Schema of the input, as callers send it. */
 export function jsonSchemaOf(schema: z.core.$ZodType): JsonSchema {
   return z.toJSONSchema(schema, { io: 'input' }) as JsonSchema
 }
 
-/** `a whole number from 1 to 5000`, `text`, `true or false`. */
+/** Describes the accepted values, such as `a whole number from 1 to 5000`, `text` or `true or false`. */
 export function wanted(schema: JsonSchema): string {
   if (schema.$ref !== undefined) return schema.$ref.replace(/^.*\//, '')
   if (schema.enum !== undefined) return choice(schema.enum)

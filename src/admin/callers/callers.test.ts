@@ -1,4 +1,4 @@
-// Who a caller is by what it shows, and what becomes of sessions.
+// Tests authentication of HTTP callers and the lifetime of sessions.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -50,17 +50,17 @@ async function who(callers: ReturnType<typeof callersWith>, asked: HttpRequest):
   return principal === undefined ? 'nobody yet' : `${principalText(principal)} by ${by}`
 }
 
-test('where there is a token, whoever sends it is known by it', async () => {
+test('if a token is configured, a caller that sends it is authenticated', async () => {
   const callers = inSimulation({ token: 'Open-sesame', letsIn: () => true })
   assert.equal(await who(callers, request()), 'nobody yet')
   assert.equal(await who(callers, bearer('Open-sesame')), 'Token:http by token')
   await assert.rejects(who(callers, bearer('open-sesame')), { status: 401 })
-  // Where there is none, whatever is sent counts for nothing.
+  // If no token is configured, any bearer token is ignored.
   const open = inSimulation({ letsIn: () => true })
   assert.equal(await who(open, bearer('whatever')), 'User:ANONYMOUS by nothing')
 })
 
-test('a user is known by the password; whatever is wrong is refused alike, and late', async () => {
+test('a password authenticates a user, and every failure gets the same delayed response', async () => {
   const callers = inSimulation()
   assert.equal(await who(callers, basic('alice:a:b')), 'User:alice by password')
   const refusals = new Set<string>()
@@ -75,13 +75,13 @@ test('a user is known by the password; whatever is wrong is refused alike, and l
   assert.equal(refusals.size, 1, [...refusals].join('\n'))
 })
 
-test('a cluster without users does not mind the passwords of a proxy', async () => {
+test('a cluster without users ignores passwords forwarded by a proxy', async () => {
   const callers = inSimulation({ accounts: () => ({ ...accounts, users: () => new Map() }), letsIn: () => true })
   assert.equal(await who(callers, basic('of:proxy')), 'User:ANONYMOUS by nothing')
   assert.deepEqual(callers.ways, [])
 })
 
-test('before the node knows its users, the token gets one in', async () => {
+test('the token authenticates before the node has loaded its users', async () => {
   const callers = inSimulation({ accounts: () => undefined, token: 't' })
   await assert.rejects(who(callers, basic('alice:a:b')), { status: 503, message: /token/ })
   assert.equal(await who(callers, bearer('t')), 'Token:http by token')
@@ -90,7 +90,7 @@ test('before the node knows its users, the token gets one in', async () => {
   await assert.rejects(who(others, request()), { status: 503 })
 })
 
-test('a certificate says who one is, unless no rule fits its name', async () => {
+test('a certificate identifies the caller, unless no mapping rule matches its name', async () => {
   const principalOf = ([first]: Uint8Array) => (first === 1 ? { type: 'User', name: 'CN=orders' } : undefined)
   const callers = inSimulation({ principalOf })
   const showing = (byte: number) => request({}, { certificate: Uint8Array.of(byte) })
@@ -98,7 +98,7 @@ test('a certificate says who one is, unless no rule fits its name', async () => 
   await assert.rejects(who(callers, showing(2)), { status: 403 })
 })
 
-test('a session holds until its user logs out, is deleted or gets another password', async () => {
+test('a session lasts until its user logs out, is deleted or changes password', async () => {
   const callers = inSimulation()
   const shown = { user: 'alice', password: 'a:b' }
   for (const encrypted of [false, true]) {

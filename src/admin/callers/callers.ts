@@ -1,5 +1,5 @@
-// Who calls the HTTP API: the bearer of the node's token, a user of the cluster with a password or the session of a console, who shows a
-// certificate, or anybody. Whoever can get to a listener of the node without a login needs none here either.
+// Authenticates HTTP API callers by the node's bearer token, a password, a console session or a client certificate. Anonymous callers
+// are accepted if one of the node's Kafka listeners would accept them without authentication.
 
 import type { KnownUsers, PasswordChecks } from '../../broker/login/password-checks.ts'
 import type { UserImage } from '../../controller/metadata/metadata-image.ts'
@@ -18,28 +18,28 @@ import { SESSION_HOURS_MAX, type WayIn } from './ways.ts'
 export interface Accounts {
   readonly users: () => KnownUsers['users']
   readonly passwords: Pick<PasswordChecks, 'check'>
-  /** How late a login that failed is answered. */
+  /** The delay before responding to a failed login. */
   readonly refusalDelayMs: () => number
 }
 
 export interface CallersOptions {
   readonly env: Pick<Env, 'clock' | 'log' | 'random' | 'timers'>
-  /** Absent: there is none, and whatever callers send in its place counts for nothing. */
+  /** The bearer token. If absent, any token that callers send is ignored. */
   readonly token?: string | undefined
-  /** Who shows this certificate; undefined: its name says nobody. Absent: nobody is known by a certificate. */
+  /** Maps a certificate to a principal, or to undefined if no rule matches. If absent, certificates do not authenticate. */
   readonly principalOf?: ((certificate: Uint8Array) => Principal | undefined) | undefined
-  /** Undefined while the node does not know its cluster. */
+  /** Returns undefined until the node has loaded the cluster metadata. */
   readonly accounts: () => Accounts | undefined
-  /** Whether a caller from there would be let in by a listener without showing who it is. */
+  /** Whether a Kafka listener would accept a client from this host without authentication. */
   readonly letsIn: (host: string) => boolean
 }
 
 export interface KnownCaller {
-  /** Undefined: it has to log in. */
+  /** Undefined if the caller must log in. */
   readonly principal: Principal | undefined
-  /** What it has shown. */
+  /** How the caller authenticated. */
   readonly by: WayIn
-  /** It is still who it was: what is answered for long ends with that. */
+  /** Whether the authentication is still valid. A streamed response ends when this returns false. */
   readonly holds: () => boolean
 }
 
@@ -51,7 +51,7 @@ export class Callers {
   readonly #options: CallersOptions
   readonly #sessions: Sessions
   readonly #failedLogins: FailedLogins
-  /** Cookies are sent to all ports of a host, and there may be several nodes. */
+  /** The cookie name is random, because browsers send cookies to all ports of a host, which may run several nodes. */
   readonly #cookie: string
 
   constructor(options: CallersOptions) {
@@ -62,7 +62,7 @@ export class Callers {
     this.#cookie = `chronik-${Buffer.from(env.random.bytes(NAME_BYTES)).toString('hex')}`
   }
 
-  /** How callers may log in. */
+  /** The authentication methods that this node accepts. */
   get ways(): readonly ('password' | 'token')[] {
     const hasUsers = (this.#options.accounts()?.users().size ?? 0) > 0
     return [
@@ -71,7 +71,7 @@ export class Callers {
     ]
   }
 
-  /** Throws ApiError where it shows something that is wrong. */
+  /** Throws ApiError if the request has invalid credentials. */
   async identify(request: HttpRequest): Promise<KnownCaller> {
     const { token, principalOf, letsIn } = this.#options
     const given = bearerIn(request)
@@ -83,7 +83,7 @@ export class Callers {
       return { principal: TOKEN_BEARER, by: 'token', holds: always }
     }
     const password = passwordIn(request)
-    // A proxy may ask for passwords of its own, and send them on to a cluster that has no users.
+    // A proxy may require its own passwords and forward them to a cluster that has no users.
     if (password !== undefined && this.#knowsUsers) {
       const { user, credentials } = await this.#check(password, request)
       const holds = (): boolean => areSame(credentials, this.#credentialsOf(user))
@@ -113,7 +113,7 @@ export class Callers {
     return this.#setCookie(request, this.#sessions.open(user, credentials), SESSION_HOURS_MAX)
   }
 
-  /** Returns a cookie that takes away the one of the session. */
+  /** Closes the session and returns a Set-Cookie value that deletes its cookie. */
   logOut(request: HttpRequest): string {
     this.#sessions.close(cookieIn(request, this.#cookieName(request)) ?? '')
     return this.#setCookie(request, '', 0)
@@ -124,7 +124,7 @@ export class Callers {
     return accounts === undefined || accounts.users().size > 0
   }
 
-  /** Throws ApiError where it is too early to log in. */
+  /** Throws ApiError if the node has not loaded the users yet. */
   #accounts(): Accounts {
     const accounts = this.#options.accounts()
     if (accounts !== undefined) return accounts
@@ -141,7 +141,7 @@ export class Callers {
     return accounts && this.#sessions.userOf(session, accounts.users())
   }
 
-  /** Whatever is wrong, the answer is the same, and comes equally late. */
+  /** Verifies a password. An unknown user and a wrong password get the same response after the same delay. */
   async #check(
     shown: PasswordShown | null,
     request: HttpRequest,
@@ -151,7 +151,7 @@ export class Callers {
     const begunMs = env.clock.monotonicMs()
     const verdict = shown === null ? 'wrong' : await accounts.passwords.check(shown, request.remoteHost)
     const credentials = shown === null ? undefined : this.#credentialsOf(shown.user)
-    // Unless it has been deleted since.
+    // The user may have been deleted during the check.
     if (typeof verdict !== 'string' && shown !== null && credentials !== undefined) {
       return { user: shown.user, credentials }
     }
@@ -174,7 +174,7 @@ export class Callers {
     this.#failedLogins.record({ ...failed, ...from })
   }
 
-  /** With the prefix, browsers take it from nobody but this host, and only over HTTPS. */
+  /** With the `__Host-` prefix, browsers accept the cookie only from this host and only over HTTPS. */
   #cookieName({ encrypted }: HttpRequest): string {
     return encrypted === true ? `__Host-${this.#cookie}` : this.#cookie
   }
@@ -187,7 +187,7 @@ export class Callers {
 }
 
 function isSame(given: string, token: string): boolean {
-  // Of one length, whatever was given: the time tells nothing.
+  // Compare fixed-length digests, so that the timing reveals nothing about the token.
   return equalMacs(digest(given), digest(token))
 }
 

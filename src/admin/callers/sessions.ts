@@ -1,5 +1,5 @@
-// Who has logged in to the console of this node: a browser keeps the number of its session as a cookie that no script can read. A session
-// ends after a while, when its user logs out, and when that user is deleted or gets another password.
+// Console login sessions on this node. The browser keeps the session id in an HttpOnly cookie. A session ends when it expires, or
+// when its user logs out, is deleted or changes password.
 
 import type { UserImage } from '../../controller/metadata/metadata-image.ts'
 import type { Clock, Random } from '../../env/env.ts'
@@ -12,7 +12,7 @@ const ID_BYTES = 32
 
 interface Session {
   readonly user: string
-  /** What the user had when the session began. */
+  /** The user's credentials at login. */
   readonly credentials: UserImage
   readonly endsMs: number
 }
@@ -26,7 +26,7 @@ export class Sessions {
     this.#env = env
   }
 
-  /** Returns its number. Where there are too many, the oldest makes room: of the same user, if that has many. */
+  /** Returns the new session's id. At the per-user limit, evicts the user's oldest session; at the total limit, the oldest of all. */
   open(user: string, credentials: UserImage): string {
     const own = [...this.#sessions].filter(([, session]) => session.user === user)
     const crowd = own.length >= SESSIONS_OF_USER_MAX ? own : [...this.#sessions]
@@ -40,7 +40,7 @@ export class Sessions {
     return id
   }
 
-  /** Whose it is; undefined where there is none, or it has ended. */
+  /** Returns the session's user, or undefined if the session is unknown or has ended. */
   userOf(id: string, users: ReadonlyMap<string, UserImage>): string | undefined {
     const session = this.#sessions.get(id)
     if (session === undefined) return undefined
@@ -56,7 +56,7 @@ export class Sessions {
   }
 }
 
-/** Whether the user is there, with the same password. A node that begins anew from a snapshot has the same ones in other objects. */
+/** Whether the user still exists with the same password. Compares by value, because loading a snapshot creates new objects. */
 export function areSame(before: UserImage, now: UserImage | undefined): boolean {
   if (before === now) return true
   return (

@@ -1,4 +1,4 @@
-// What a request shows of who sends it.
+// Extracts credentials from the headers of an HTTP request.
 
 import type { HttpRequest } from '../../env/http.ts'
 import type { Via } from '../../security/authorizer.ts'
@@ -7,7 +7,7 @@ import { CONSOLE_HEADER } from '../api-path.ts'
 /** The name of the port in logs and audit records. */
 export const HTTP_LISTENER = 'HTTP'
 
-/** As the caller states it, like a client id. */
+/** Whether the request came from the console. Like a client id, this is self-reported and not verified. */
 export function viaOf({ headers }: Pick<HttpRequest, 'headers'>): Via {
   return headers[CONSOLE_HEADER] === undefined ? 'http' : 'console'
 }
@@ -17,12 +17,12 @@ export interface PasswordShown {
   readonly password: string
 }
 
-/** Of `Authorization: Bearer …`. */
+/** Returns the token of `Authorization: Bearer …`. */
 export function bearerIn({ headers }: Pick<HttpRequest, 'headers'>): string | undefined {
   return /^Bearer +(\S+)$/i.exec(headers['authorization'] ?? '')?.[1]
 }
 
-/** Of `Authorization: Basic …`. Undefined: there is none. Null: it can't be read. */
+/** Parses `Authorization: Basic …`. Returns undefined if the header is absent, and null if it is malformed. */
 export function passwordIn({ headers }: Pick<HttpRequest, 'headers'>): PasswordShown | null | undefined {
   const header = headers['authorization'] ?? ''
   if (!/^Basic( |$)/i.test(header)) return undefined
@@ -31,7 +31,7 @@ export function passwordIn({ headers }: Pick<HttpRequest, 'headers'>): PasswordS
   return at <= 0 ? null : { user: text.slice(0, at), password: text.slice(at + 1) }
 }
 
-/** Undefined where it was not sent. */
+/** Returns undefined if the cookie was not sent. */
 export function cookieIn({ headers }: Pick<HttpRequest, 'headers'>, name: string): string | undefined {
   const pairs = (headers['cookie'] ?? '').split(';').map((pair) => pair.trim())
   return pairs.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1)

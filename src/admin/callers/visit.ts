@@ -1,4 +1,4 @@
-// One request of somebody: who that is, and what the answer is to change about it.
+// The caller's identity during one request, and the session cookie that the response must set.
 
 import type { HttpRequest } from '../../env/http.ts'
 import { principalText } from '../../security/principal.ts'
@@ -26,7 +26,7 @@ export class CallerVisit implements Visit {
     return this.#caller.holds()
   }
 
-  /** Of the answer. */
+  /** Headers to add to the response. */
   get headers(): Readonly<Record<string, string>> {
     return this.#cookie === undefined ? {} : { 'set-cookie': this.#cookie }
   }

@@ -1,4 +1,4 @@
-// What callers may show, and how long a login of a browser lasts at most.
+// The HTTP authentication methods, and the maximum lifetime of a browser session.
 
 export const WAYS_IN = ['nothing', 'certificate', 'token', 'password', 'session'] as const
 export type WayIn = (typeof WAYS_IN)[number]

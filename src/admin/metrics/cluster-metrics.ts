@@ -1,4 +1,4 @@
-// What the node tells of its cluster: the other nodes, the controller, and the consumer groups that it coordinates.
+// Cluster metrics: peer nodes, the controller, and the consumer groups that this node coordinates.
 
 import type { NodeId } from '../../base/brand.ts'
 import type { Metrics, Pause } from '../../base/metrics/registry.ts'
@@ -88,10 +88,10 @@ function* positionsOf(groups: GroupCoordinator, share: ClusterParts['share']): I
   yield* share.coordinatedPositions()
 }
 
-/** Offsets that are looked at before others have their turn. */
+/** The number of offsets to process before yielding to the event loop. */
 const OFFSETS_PER_TURN = 2_000
 
-/** Those that groups have committed offsets or share state of. */
+/** Yields the topics for which groups have committed offsets or share state. */
 function* topicsRead(groups: GroupCoordinator, share: ClusterParts['share']): Iterable<string | Pause> {
   const topics = share.coordinatedTopics()
   let seen = 0

@@ -1,5 +1,5 @@
-// Where the committed records of partitions end, also of those that this node has no replica of: their leaders are asked, with
-// one call for each node. For the lag of consumer groups, whose coordinator need not hold what they read.
+// Provides high watermarks for consumer lag metrics. A coordinator may have no replica of a partition that its groups consume, so it
+// queries the leaders of such partitions, with one RPC per node.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Pause } from '../../base/metrics/registry.ts'
@@ -19,7 +19,7 @@ export interface EndOffsetsOptions {
   readonly calls: RpcTransport
   readonly host: Pick<RaftLogHost, 'get' | 'leaderOf' | 'isUp'>
   readonly controller: Pick<MetadataView, 'image'>
-  /** The topics that matter. */
+  /** The topics whose high watermarks are needed. */
   readonly topics: () => Iterable<string | Pause>
 }
 
@@ -35,7 +35,7 @@ export const HIGH_WATERMARKS_RPC = defineRpc({
 
 export class EndOffsets {
   readonly #options: EndOffsetsOptions
-  /** Of partitions without a replica here, as their leaders said last. */
+  /** The last reported high watermarks of partitions without a local replica. */
   readonly #elsewhere: Measured<ReadonlyMap<LogId, number>>
 
   constructor(options: EndOffsetsOptions) {
@@ -48,7 +48,7 @@ export class EndOffsets {
     return this.#elsewhere.refresh()
   }
 
-  /** Undefined: there is no such partition, or its leader has not said. */
+  /** Returns undefined if the partition does not exist or its leader has not responded. */
   of(topic: string, partition: number): number | undefined {
     const image = this.#options.controller.image.topics.get(topic)
     if (image === undefined) return undefined
@@ -61,7 +61,7 @@ export class EndOffsets {
     return log?.role.kind === 'leader' ? log.highWatermark : undefined
   }
 
-  /** What a node does not answer stays as it was. */
+  /** Queries the leaders. If a node does not respond, its previous values are kept. */
   async #ask(): Promise<ReadonlyMap<LogId, number>> {
     const known = this.#elsewhere.value
     const found = new Map<LogId, number>()

@@ -1,4 +1,4 @@
-// What the node tells of its process and its machine; the first ones by the names that Prometheus' client libraries share.
+// Process and machine metrics. The `process_*` names are those of the Prometheus client libraries.
 
 import { SECONDS } from '../../base/metrics/buckets.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
@@ -22,7 +22,7 @@ export function declareProcessMetrics(metrics: Metrics, { clock, timers, host }:
   )
 }
 
-/** Until the returned function is called. */
+/** Samples the event loop delay until the returned function is called. */
 export function watchLoop(metrics: Metrics, { host }: Pick<Env, 'host'>): () => void {
   const delays = metrics.histogram(
     { name: 'chronik_event_loop_delay_seconds', help: 'Event loop delay, sampled twenty times per second' },

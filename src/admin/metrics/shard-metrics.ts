@@ -5,7 +5,7 @@ import type { Metrics } from '../../base/metrics/registry.ts'
 import { familyLines, isShown, type SeriesFilter } from '../../base/metrics/text-format.ts'
 import type { Timers } from '../../env/env.ts'
 
-/** By a family's HELP and TYPE lines: its series, in pieces of whole lines. */
+/** Maps a metric family's HELP and TYPE lines to its series, in chunks of complete lines. */
 export type ShardPage = ReadonlyMap<string, readonly string[]>
 
 export interface ShardHealth {
@@ -16,7 +16,7 @@ export interface ShardHealth {
 
 export interface ShardMetrics {
   readonly index: number
-  /** Of all shards, on the shard that serves HTTP; empty on the others. */
+  /** The health of all shards. Empty except on the shard that serves HTTP. */
   health(): readonly ShardHealth[]
   /** Never rejects: a shard that does not respond in time is left out. */
   pagesOfOthers(): Promise<readonly ShardPage[]>

@@ -41,10 +41,10 @@ const partitionQuery = json.object({
 })
 
 const partitionCounts = json.object({
-  /** From and to, as `skippedTail`; it also serves offsets that were committed after the count. */
+  /** The offset range from `skippedTail`. It also applies to offsets that were committed after the count. */
   tail: json.tuple(json.number, json.number),
   logStart: json.number,
-  /** By the reader's offset; counted from `logStart` where that is higher. */
+  /** Keyed by the consumer's offset. Counted from `logStart` if that is higher. */
   skipped: json.record(json.number),
 })
 
@@ -61,9 +61,9 @@ export const SKIPPED_OFFSETS_RPC = defineRpc({
 
 const RESPONSE_MS_MAX = 1_000
 const QUERIES_PER_CALL = 1_000
-/** Counts that may read the log, per scrape and node. For further readers only the tail is subtracted. */
+/** The maximum number of counts that read the log, per scrape and node. For further consumers, only the tail is subtracted. */
 const READS_MAX = 200
-/** In steps of `Turns`. */
+/** The cost of one position, in steps of `Turns`. */
 const STEPS_PER_POSITION = 0.1
 
 export class SkippedOffsets {
@@ -115,7 +115,7 @@ export class SkippedOffsets {
     return found
   }
 
-  /** Undefined stands for the partitions without a leader. */
+  /** The key undefined holds the leaderless partitions. */
   async #queriesByNode(): Promise<ReadonlyMap<NodeId | 'local' | undefined, readonly Query[]>> {
     const { timers, host, controller, partitions, positions } = this.#options
     const turns = new Turns(timers)
@@ -140,7 +140,7 @@ export class SkippedOffsets {
     return byNode
   }
 
-  /** Ends early where the node stops responding. */
+  /** Returns fewer results than queries if the node stops responding. */
   async #ask(node: NodeId | undefined, queries: readonly Query[]): Promise<(Counts | null)[]> {
     const results: (Counts | null)[] = []
     if (node === undefined) return results
@@ -186,7 +186,7 @@ function skipsNothing({ producers, log }: Partition, offsets: readonly number[])
   return producers.state.ledger.isUnused && offsets.every((offset) => offset >= log.logStart)
 }
 
-/** For the reader at `offset`. The tail counts from `tailFrom` on. */
+/** The number of skipped offsets ahead of a consumer at `offset`. The tail is counted from `tailFrom`. */
 function skippedFrom({ tail: [from, to], skipped }: Counts, offset: number, tailFrom = offset): number {
   return Math.max(skipped[offset] ?? 0, to - Math.max(from, tailFrom))
 }

@@ -5,7 +5,7 @@ import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { GroupCoordinator } from '../../groups/group-coordinator.ts'
 import type { Group } from '../../groups/group.ts'
 
-/** Offsets and topics that are looked at before other work has its turn. */
+/** The number of offsets and topics to process before yielding to the event loop. */
 const LOOKUPS_PER_TURN = 5_000
 
 export function declareUncommittedPartitions(
@@ -46,7 +46,7 @@ export function declareUncommittedPartitions(
   )
 }
 
-/** A classic group whose subscriptions cannot be parsed claims every name, even one that no topic can have. */
+/** A classic group with unparseable subscriptions reports itself subscribed to every name, even the invalid empty one. */
 function hasKnownSubscription(group: Group): boolean {
   return group.type !== 'share' && group.memberCount > 0 && !group.isSubscribedTo('')
 }

@@ -27,9 +27,9 @@ export const DISK_USAGE_RPC = defineRpc({
   request: jsonBody(json.object({ logs: json.array(json.logId), disk: json.boolean })),
   response: jsonBody(
     json.object({
-      /** In the order of the request; null where the node has no replica. */
+      /** The size of each requested log, in request order. Null if the node has no replica. */
       bytes: json.array(json.nullable(json.number)),
-      /** Null if it was not requested, or the disk can't tell. */
+      /** Null if disk usage was not requested or could not be read. */
       disk: json.nullable(json.object({ freeBytes: json.number, totalBytes: json.number })),
     }),
   ),
@@ -85,7 +85,7 @@ export class NodeClusterProbe implements ClusterProbe {
     return sizes
   }
 
-  /** Undefined: the node does not respond. */
+  /** Returns undefined if the node does not respond. */
   async #ask(nodeId: NodeId, request: UsageRequest): Promise<UsageResponse | undefined> {
     const { host, calls, buildOf } = this.#options
     if (nodeId === host.nodeId) return this.#respond(request)

@@ -1,4 +1,4 @@
-// The removal of a node as an operator sees it. The operator only marks the node as leaving; the controller moves its replicas away and
+// The admin side of node removal. The operator only marks the node as leaving. The controller then moves its replicas away and
 // removes it, so no caller has to stay connected.
 
 import { asNodeId, type NodeId } from '../../base/brand.ts'
@@ -29,7 +29,10 @@ export interface ScalingParts {
 const ELECTION_MS_MAX = 3_000
 const ELECTION_POLL_MS = 50
 
-/** Waits out an election: a change of the metadata voters is one, and so is the death of the node that is to be removed. */
+/**
+ * Waits for a controller for as long as an election takes. Changing the metadata voters causes one, as may the death of the leaving
+ * node.
+ */
 export function hasController(parts: ScalingParts): Promise<boolean> {
   const policy = { delay: ELECTION_POLL_MS, timeoutMs: ELECTION_MS_MAX }
   return poll(parts, policy, () => parts.controller.controllerId !== undefined)
@@ -37,7 +40,7 @@ export function hasController(parts: ScalingParts): Promise<boolean> {
 
 const RETRY_MS = 200
 
-/** Repeats `attempt` for the time of an election, while it fails for a reason that passes. */
+/** Retries `attempt` on transient errors, for as long as an election takes. */
 export function persistently<T>(
   env: RetryEnv,
   attempt: () => Promise<AdminResult<T>>,
@@ -67,7 +70,7 @@ export class NodeRemoval {
     if ('error' in departure) return departure
     const { nodes } = departure
     const state = stateOfAll(image, nodes)
-    // A node without a controller may never hear of the removal, least of all the removed node itself.
+    // A node without a controller may never learn of the removal, especially if it is the removed node.
     if (state !== 'removed' && controller.controllerId === undefined) return NO_CONTROLLER
     const { progress } = await tracker.measure()
     const replicas = state === 'removed' ? 0 : await this.#replicasOn(image, nodes)
@@ -100,14 +103,14 @@ export class NodeRemoval {
     return { ok: true, value: { state: stateOfAll(controller.image, departure.nodes) } }
   }
 
-  /** Resolves with the nodes that were leaving. */
+  /** Cancels the removal. Resolves with the nodes that were leaving. */
   async undo(id: number, options: RemovalOptions): Promise<AdminResult<readonly NodeId[]>> {
     const { controller } = this.#parts
     const { image } = controller
     const departure = departureOf(image, asNodeId(id), options)
     if ('error' in departure) return departure
     for (const nodeId of departure.nodes.toReversed()) {
-      // Only this call knows that the node was leaving, and so which moves to cancel.
+      // Retry here, because a repeated call would no longer know that the node was leaving, and so which moves to cancel.
       const stayed = await persistently(this.#parts, async () => {
         const result = await controller.changeMember({ kind: 'stay', nodeId })
         return result.errorCode === ErrorCode.NONE ? { ok: true, value: nodeId } : refusedBy(result)
@@ -150,7 +153,7 @@ function stateOf(image: MetadataImage, nodeId: NodeId): RemovalReport['state'] |
   return member && (member.leaving ? 'leaving' : 'member')
 }
 
-/** That of the node whose removal is the least advanced. */
+/** Returns the state of the node whose removal is least advanced. */
 function stateOfAll(image: MetadataImage, nodes: readonly NodeId[]): RemovalReport['state'] {
   const states = new Set(nodes.map((nodeId) => stateOf(image, nodeId)))
   return states.has('member') ? 'member' : states.has('leaving') ? 'leaving' : 'removed'

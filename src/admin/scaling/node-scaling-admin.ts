@@ -1,4 +1,5 @@
-// Carries out an operator's reassignments and balance plans. Any node can: it plans from its own metadata, and the controller validates.
+// Executes an operator's reassignments and balance plans. Any node can do this: it plans from its own metadata, and the controller
+// validates.
 
 import type { NodeId } from '../../base/brand.ts'
 import { proposeBalance, REASSIGNMENTS_PER_BATCH, submitMoves } from '../../controller/balance/proposal.ts'
@@ -124,7 +125,7 @@ export class NodeScalingAdmin implements ScalingAdmin {
     return cancelled.ok ? { ok: true, value: { state: 'member' } } : cancelled
   }
 
-  /** Cancels all that it can, and fails with the first refusal. */
+  /** Cancels as many matching reassignments as possible, and returns the first error. */
   async #cancel(
     matches: (moving: MovingPartition) => boolean,
     { mayName = () => true }: NamingOptions,
@@ -149,7 +150,7 @@ export class NodeScalingAdmin implements ScalingAdmin {
   }
 }
 
-/** The move has finished, or its topic was deleted, since it was listed. */
+/** Errors that mean the move has finished, or its topic was deleted, since it was listed. */
 const OVER: readonly number[] = [ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
 
 function afterSome({ error }: AdminRefusal, count: number, verb: string): AdminRefusal {

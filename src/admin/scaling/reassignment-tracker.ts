@@ -1,5 +1,5 @@
-// How far the reassignments are, from the metadata and the leaders' reports. It measures only when somebody asks, and compares with
-// what it saw before for the rate and for moves that do not advance.
+// Tracks reassignment progress from the metadata and the leaders' reports. It measures on demand, and compares with earlier samples
+// to compute rates and detect stalled moves.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import { LONG_MAX } from '../../base/config/definition.ts'
@@ -29,7 +29,7 @@ export interface ReassignmentTrackerOptions {
 }
 
 export interface TrackedReassignments extends Reassignments {
-  /** The longest time for which a move that should advance has not. */
+  /** The longest time for which any move that should be advancing has made no progress. */
   readonly stalledSeconds: number
 }
 
@@ -41,7 +41,7 @@ interface MovingGroup {
   readonly reassignment: Reassignment
 }
 
-/** The best that a move has reached in its present stage. */
+/** The best progress that a move has reached in its current stage. */
 interface Mark {
   readonly stage: string
   readonly bytesRemaining: number
@@ -60,9 +60,9 @@ interface Sample {
   readonly bytesRemaining: number
 }
 
-/** Several callers at once cause no more work than one. */
+/** How long a measurement is cached, so that concurrent callers share it. */
 const FRESH_MS = 500
-/** Sizes are requested for every queued move, so less often. */
+/** Sizes are cached longer, because they are requested for every queued move. */
 const SIZES_FRESH_MS = 10_000
 const RATE_WINDOW_MS = { min: 2_000, max: 60_000 }
 const STATE_ORDER = ['blocked', 'copying', 'switching', 'queued'] as const
@@ -74,7 +74,7 @@ export class ReassignmentTracker {
   #marks = new Map<LogId, Mark>()
   #reports = new Map<LogId, LastReport>()
   #samples: Sample[] = []
-  /** How far each move with a learner was when it was first seen with one. */
+  /** The progress of each move when it was first seen with a learner. */
   readonly #firstSeen = new Map<LogId, { readonly atMs: number; readonly bytesCopied: number }>()
 
   constructor(options: ReassignmentTrackerOptions) {
@@ -118,7 +118,7 @@ export class ReassignmentTracker {
     }
   }
 
-  /** Nobody reports learners while the group changes its voters or its leader, but what they have copied stays copied. */
+  /** Learners are not reported during a voter or leader change, so reuse the last report of the same step. */
   #rememberedOf(id: LogId, stepId: number | undefined): readonly CatchUp[] {
     const last = this.#reports.get(id)
     return last !== undefined && last.stepId === stepId ? last.catchUps : []
@@ -163,7 +163,7 @@ export class ReassignmentTracker {
     }
   }
 
-  /** The mean since the move was first seen, because throttled learners take turns, so the leader's recent rate jumps. */
+  /** The mean rate since the move was first seen. The leader's recent rate fluctuates, because throttled learners take turns. */
   #rateOf(id: LogId, bytesCopied: number, learners: readonly CatchUp[]): number {
     if (learners.length === 0) return 0
     const atMs = this.#options.env.clock.monotonicMs()
@@ -203,7 +203,7 @@ export class ReassignmentTracker {
     }
   }
 
-  /** Per second. Unlike the leaders' rates, these include the time between moves. 0 where nothing is known. */
+  /** Rates per second, or 0 if unknown. Unlike the leaders' rates, they include the time between moves. */
   #ratesUpTo(now: Sample): { readonly bytes: number; readonly partitions: number } {
     const isNewWork = now.partitions > (this.#samples.at(-1)?.partitions ?? 0)
     const kept = isNewWork || now.partitions === 0 ? [] : this.#samples
@@ -217,7 +217,7 @@ export class ReassignmentTracker {
     }
   }
 
-  /** A learner that copies more slowly than producers write does not advance. A queued move need not, while others run. */
+  /** A learner that copies more slowly than producers write counts as stalled. A queued move does not, while other moves run. */
   #stalledMs(groups: readonly MovingGroup[], moves: readonly MoveProgress[]): number {
     const atMs = this.#options.env.clock.monotonicMs()
     const isAnyRunning = moves.some(({ state }) => state === 'copying' || state === 'switching')
@@ -226,7 +226,7 @@ export class ReassignmentTracker {
     groups.forEach(({ id, reassignment: { startedMs, step } }, i) => {
       const { state, bytes, bytesCopied } = moves[i]!
       if (state === 'queued' && isAnyRunning) return
-      // A new leader estimates what the learner had before, so its figures don't compare with its predecessor's.
+      // A new leader only estimates the learner's earlier progress, so its figures are not comparable with its predecessor's.
       const stage = `${startedMs} ${step?.id} ${this.#reports.get(id)?.catchUps[0]?.leader}`
       const now = { stage, bytesRemaining: bytes - bytesCopied, atMs }
       const best = this.#marks.get(id)

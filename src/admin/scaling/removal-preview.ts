@@ -1,4 +1,4 @@
-// What the removal of nodes would move, and what stands in its way.
+// Previews the moves that removing nodes would cause, and the obstacles to the removal.
 
 import type { NodeId } from '../../base/brand.ts'
 import type { ClusterProbe } from '../../controller/balance/survey.ts'
@@ -24,7 +24,7 @@ type Preview = Pick<RemovalReport, 'moves' | 'bytes' | 'obstacles'>
 
 export const withoutMoves = (obstacles: readonly string[]): Preview => ({ moves: [], bytes: 0, obstacles })
 
-/** A refusal: the controller could not be asked, which says nothing about the removal. */
+/** Returns an AdminRefusal if the controller could not be reached. That does not mean that the removal is blocked. */
 export async function previewRemoval(parts: Parts, departure: Departure): Promise<Preview | AdminRefusal> {
   const { controller, probe } = parts
   const check = await controller.changeMember({ kind: 'leave', nodeId: departure.nodes[0]!, validateOnly: true })
@@ -51,7 +51,7 @@ export async function previewRemoval(parts: Parts, departure: Departure): Promis
   return { moves, obstacles, bytes: moves.reduce((sum, { bytes }) => sum + bytes, 0) }
 }
 
-/** Why nodes that are leaving are not removed, although nothing moves. */
+/** Explains why leaving nodes have not been removed, although no move is running. */
 export function stallReasons(parts: Parts, departure: Departure): string[] {
   const shards = shardObstacle(parts.controller.image, departure.nodes)
   return obstaclesOf(planOf(parts, departure), departure).concat(shards ?? [])
@@ -61,7 +61,7 @@ function planOf({ controller, probe }: Parts, { nodes }: Departure): EvacuationP
   return planEvacuation(controller.image, nodes, (id) => probe.isUp(id), controller.brokerConfigs())
 }
 
-/** The shards of a machine share its disk. */
+/** Finds machines without enough free disk space for the incoming replicas. The shards of a machine share its disk. */
 async function shortages(
   image: MetadataImage,
   probe: ClusterProbe,

@@ -1,4 +1,4 @@
-// The controller's results as the results of an operator's request.
+// Converts controller command results to admin results.
 
 import { type CommandResult, isUndecided } from '../../controller/commands.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
@@ -29,10 +29,10 @@ const CODES: Readonly<Partial<Record<number, AdminErrorCode>>> = {
   [ErrorCode.INVALID_REPLICATION_FACTOR]: 'REMOVAL_BLOCKED',
 }
 
-/** The same request may succeed in a moment. */
+/** Whether the error is transient, so that a retry may succeed. */
 export const isPassing = ({ error }: AdminRefusal): boolean => error.code === 'NO_LEADER' || error.code === 'TIMED_OUT'
 
-/** For a result about this topic, which the controller's message may name. */
+/** Like `refusedBy`, but hides the controller's message if it names a topic that the caller may not describe. */
 export function refusedAbout(topic: string, result: CommandResult, mayName: (topic: string) => boolean): AdminRefusal {
   const { error } = refusedBy(result)
   if (mayName(topic) || !error.message.includes(topic)) return refused(error.code, error.message)
@@ -40,7 +40,7 @@ export function refusedAbout(topic: string, result: CommandResult, mayName: (top
   return refused(error.code, `A partition of a topic that you may not describe was refused: ${name}.`)
 }
 
-/** Any other error leaves the outcome unknown. */
+/** Errors that are not in `CODES` become TIMED_OUT, which means an unknown outcome. */
 export function refusedBy({ errorCode, errorMessage }: CommandResult): AdminRefusal {
   return refused(CODES[errorCode] ?? 'TIMED_OUT', errorMessage ?? `error ${errorCode}`)
 }

@@ -1,4 +1,4 @@
-// How operators move partitions and remove nodes, as the node implements it. The HTTP API is one way to it.
+// The node's interface for moving partitions and removing nodes. The HTTP API is one of its callers.
 
 import type { AnswerOf } from '../api/operation.ts'
 import type { scalingOperations } from '../api/operations/scaling.ts'
@@ -20,7 +20,7 @@ export interface ReassignRequest {
   readonly replicas: readonly number[]
 }
 
-/** What is absent matches every topic or partition. */
+/** An absent field matches every topic or partition. */
 export interface PartitionFilter {
   readonly topic?: string | undefined
   readonly partition?: number | undefined

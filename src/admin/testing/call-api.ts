@@ -1,4 +1,4 @@
-// Test support: operations of the API called by name over real HTTP; every answer is held against the schema that describes it.
+// Test support: calls API operations by name over real HTTP, and validates every response against its schema.
 
 import assert from 'node:assert/strict'
 import type { NetAddress } from '../../env/network.ts'
@@ -25,7 +25,7 @@ export class ApiCaller {
   readonly #headers: Readonly<Record<string, string>>
   readonly #tls: ConnectTls | undefined
 
-  /** `tls`: the node is called over HTTPS. */
+  /** With `tls`, calls the node over HTTPS. */
   constructor(address: NetAddress | undefined, headers: Readonly<Record<string, string>> = {}, tls?: ConnectTls) {
     this.#tls = tls
     assert(address !== undefined, 'HTTP is on')
@@ -33,7 +33,7 @@ export class ApiCaller {
     this.#headers = headers
   }
 
-  /** Fails unless the answer is what the operation promises. */
+  /** Fails unless the response has the operation's status and matches its schema. */
   async call<Name extends OperationName>(
     name: Name,
     asked: Asked & { readonly params?: Partial<OperationInput<Operations[Name]>['params']> } = {},
@@ -48,7 +48,7 @@ export class ApiCaller {
     return value as AnswerOf<Operations[Name]>
   }
 
-  /** Fails unless it is refused in the API's own form. */
+  /** Fails unless the request is rejected with an API error body. */
   async refused(name: OperationName, asked: Asked = {}): Promise<Refused> {
     const { status, body } = await this.#send(operations[name], asked)
     assert.ok(status >= 400, `${name} was not refused: ${body}`)

@@ -1,4 +1,4 @@
-// Test support: who calls, of a node that lets in everybody, or whom a test says.
+// Test support: creates a `Callers` that accepts anonymous callers unless the test overrides its options.
 
 import { NodeClock, NodeRandom, NodeTimers } from '../../env/node/node-clock.ts'
 import { createLogger } from '../../env/node/logger.ts'

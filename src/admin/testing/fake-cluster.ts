@@ -1,4 +1,4 @@
-// A cluster that does what operators tell it, in memory: for tests of what stands before it.
+// An in-memory ClusterAdmin, for testing the layers above it.
 
 import assert from 'node:assert/strict'
 import type {
@@ -22,7 +22,7 @@ import type { ScalingAdmin } from '../scaling/scaling-admin.ts'
 
 export class FakeCluster implements ClusterAdmin {
   readonly asked: string[] = []
-  /** What the next call that changes something fails with. */
+  /** The error that the next mutating call returns. */
   failure: AdminError | undefined
   suspects: SuspectsView | undefined
   metadataOffset = 5

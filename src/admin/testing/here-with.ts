@@ -1,4 +1,4 @@
-// What the API works with, where no Kafka client is needed.
+// Test support: an API context for handlers that need no Kafka client.
 
 import assert from 'node:assert/strict'
 import { Limiter } from '../../env/limiter.ts'

@@ -1,4 +1,4 @@
-// Changes of the cluster's metadata as log lines. Every node applies them; the controller alone tells.
+// Logs cluster metadata changes. Every node applies them, but only the controller logs them.
 
 import type { NodeId } from '../../base/brand.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
@@ -11,7 +11,7 @@ export interface ChangesOptions {
   readonly controller: Pick<MetadataView, 'controllerId' | 'onChange'>
 }
 
-/** Until the returned function is called. */
+/** Logs changes until the returned function is called. */
 export function logChanges({ log, nodeId, controller }: ChangesOptions): () => void {
   return controller.onChange((change) => {
     if (controller.controllerId === nodeId) say(log, change)
@@ -66,7 +66,7 @@ function sayMembers(log: Logger, { before, image }: MetadataChange): void {
   }
 }
 
-/** Only the first and the last, since a plan may move tens of thousands of partitions. */
+/** Logs only when the first reassignment starts and the last one ends, because a plan may move tens of thousands of partitions. */
 function sayReassignments(log: Logger, { before, image }: MetadataChange): void {
   const [was, is] = [before.reassignments.size > 0, image.reassignments.size > 0]
   if (is && !was) log.info('partitions are being reassigned', { event: 'node' })
@@ -82,7 +82,7 @@ function sayTopic(log: Logger, old: TopicImage, topic: TopicImage): void {
   if (configs !== '') log.info('topic configs were changed', { event: 'config', topic: name, configs })
 }
 
-/** `retention.ms=5000, segment.ms=default` */
+/** Lists the changed configs, such as `retention.ms=5000, segment.ms=default`. */
 function differences(
   before: ReadonlyMap<string, string> = new Map(),
   after: ReadonlyMap<string, string> = new Map(),

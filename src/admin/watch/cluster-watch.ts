@@ -1,5 +1,4 @@
-// What only each node knows of itself, told of all of them: this node asks the others, each for a short time, so that one that is
-// dead or slow leaves a gap and holds up nobody.
+// Collects statistics and events from all nodes. Each query has a short timeout, so a dead or slow node causes missing data but no delay.
 
 import type { AnswerOf } from '../api/operation.ts'
 import type { watchOperations } from '../api/operations/watch.ts'
@@ -13,7 +12,7 @@ export type HistoryOfNodes = AnswerOf<(typeof watchOperations)['statsHistory']>[
 export type Events = AnswerOf<(typeof watchOperations)['events']>
 export type Event = Events['events'][number]
 
-/** What a node can tell of itself. */
+/** Serves this node's own statistics and events. */
 export class NodeWatch {
   readonly #stats: StatsHistory
   readonly #events: EventLog
@@ -41,11 +40,11 @@ export interface ClusterWatchOptions {
   readonly clock: Clock
   readonly own: NodeWatch
   readonly nodes: () => readonly { readonly nodeId: number; readonly up: boolean }[]
-  /** Undefined where the node does not answer soon. */
+  /** Resolves with undefined if the node does not respond in time. */
   readonly ask: <Q extends Question>(nodeId: number, question: Q) => Promise<Answers[Q['kind']] | undefined>
 }
 
-/** Several who look at once cause no more work than one. */
+/** How long statistics are cached, so that concurrent callers share one query. */
 const FRESH_MS = 500
 
 export class ClusterWatch {
@@ -69,7 +68,7 @@ export class ClusterWatch {
     return answers.map(([nodeId, samples]) => ({ nodeId, samples: samples ?? [] }))
   }
 
-  /** `after`: the last sequence seen of each node; those that are not named are read from their newest on. */
+  /** `after` holds the last sequence number seen from each node. For other nodes, the newest events are returned. */
   async events(limit: number, after: ReadonlyMap<number, number>): Promise<Events> {
     const answers = await this.#askAll((nodeId) => {
       const last = after.get(nodeId)
@@ -110,7 +109,7 @@ interface Told {
   readonly event: NodeEvent
 }
 
-/** By time; those of one node stay in their order, which is what a reader goes on from. */
+/** Merges events by time. Each node's events keep their order, because readers resume by sequence number. */
 function merged(nodes: readonly { readonly nodeId: number; readonly events: readonly NodeEvent[] }[]): Told[] {
   const left = nodes.map(({ nodeId, events }) => ({ nodeId, events, at: 0 }))
   const all: Told[] = []

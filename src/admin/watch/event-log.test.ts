@@ -1,4 +1,4 @@
-// The timeline of one node: what becomes an event, and what a storm becomes.
+// Tests one node's event log: which log lines become events, and how repeated lines are collapsed.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -14,7 +14,7 @@ function setUp() {
   return { events, log, lines, pass: (ms: number) => time.stall(ms) }
 }
 
-test('a line is an event, of the kind that it names', () => {
+test('a log line becomes an event of the kind that it names', () => {
   const { events, log, lines } = setUp()
   log.debug('nothing')
   log.info('a node is up', { event: 'node', node: 2, gone: undefined })
@@ -28,7 +28,7 @@ test('a line is an event, of the kind that it names', () => {
   assert.match(lines[0]!, /the disk is slow part=journal event=nonsense/)
 })
 
-test('a storm is counted, and a reader sees that it goes on', () => {
+test('repeated lines are counted, and a reader sees the count rise', () => {
   const { events, log, pass } = setUp()
   for (let i = 0; i < 5000; i++) log.info('again', { i })
   log.info('something else')
@@ -52,7 +52,7 @@ test('a storm is counted, and a reader sees that it goes on', () => {
   assert.equal(events.read(1)[0]?.count, 1)
 })
 
-test('it is bounded, and read piece by piece', () => {
+test('the event log is bounded and can be read in pages', () => {
   const { events, log } = setUp()
   for (let i = 0; i < 3000; i++) log.info(`message ${i}`, { long: 'x'.repeat(5000) })
   const all = events.read(5000)

@@ -1,5 +1,5 @@
-// The node's recent past: what it logged at `info` or above, kept in memory for the timeline of the cluster. A line says with its
-// field `event` which kind of happening it tells of. The same line again and again is counted rather than kept.
+// The node's recent log lines at `info` or above, kept in memory for the cluster timeline. A line's `event` field gives the kind of
+// event. Repeated lines are counted instead of stored.
 
 import type { Clock, LogFields, Logger, LogLevel } from '../../env/env.ts'
 
@@ -18,23 +18,23 @@ export const EVENT_KINDS = [
 export type EventKind = (typeof EVENT_KINDS)[number]
 
 export interface NodeEvent {
-  /** Grows with every event of the node and every further count, over restarts too. */
+  /** Increases with every new event and every repetition, also across restarts. */
   readonly sequence: number
-  /** Stays the same while it is counted. */
+  /** The sequence number of the first occurrence. It does not change when the event repeats. */
   readonly first: number
   readonly atMs: number
   readonly level: Exclude<LogLevel, 'debug'>
   readonly kind: EventKind
   readonly message: string
   readonly fields: Readonly<Record<string, string | number | boolean | null>>
-  /** How often it happened since, where that is more than once. */
+  /** The number of occurrences since `atMs`. */
   readonly count: number
 }
 
 const EVENTS_MAX = 1_000
-/** Of one text among the fields: a stack can be long. */
+/** The maximum length of a string field, because stack traces can be long. */
 const TEXT_MAX = 1_000
-/** So many lines with one message are kept by themselves within the time, then they are counted. */
+/** Within ALIKE_MS, this many lines with the same message are stored separately. Further ones are only counted. */
 const ALIKE_MAX = 3
 const ALIKE_MS = 10_000
 
@@ -53,19 +53,19 @@ export class EventLog {
 
   constructor(clock: Clock) {
     this.#clock = clock
-    // A restarted node goes on above what it gave before, unless it logs more than a thousand lines a second for all its life.
+    // Starting from the clock keeps sequence numbers rising across restarts, unless the node averaged over 1,000 lines per second.
     this.#next = clock.nowMs()
   }
 
-  /** A logger that does what the given one does, and keeps the events. */
+  /** Wraps a logger so that its lines are also recorded as events. */
   watch(log: Logger): Logger {
     return new WatchedLogger(log, {}, (level, message, fields) => this.#take(level, message, fields))
   }
 
-  /** The newest `limit`, oldest first; of those after the sequence, the first `limit`. */
+  /** Returns the newest `limit` events or, with `after`, the first `limit` after that sequence number. Oldest first. */
   read(limit: number, after?: number): readonly NodeEvent[] {
     const newest = this.#events.at(-1)?.sequence ?? 0
-    // Above all that was given: the clock was put back before the node was started again.
+    // `after` exceeds every sequence number if the clock was set back before the node restarted.
     if (after === undefined || after > newest) return this.#events.slice(-limit)
     const at = this.#events.findIndex(({ sequence }) => sequence > after)
     return at < 0 ? [] : this.#events.slice(at, at + limit)
@@ -124,7 +124,7 @@ function cut(text: string): string {
 
 type Take = (level: NodeEvent['level'], message: string, fields: LogFields) => void
 
-/** Does what the given one does, and tells of each line that people are to see. */
+/** Forwards to another logger, and also passes each line at `info` or above to a callback. */
 export class WatchedLogger implements Logger {
   readonly #log: Logger
   readonly #fields: LogFields

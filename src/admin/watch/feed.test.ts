@@ -1,4 +1,4 @@
-// The stream of the cluster: what readers get, and what happens to those who don't read.
+// Tests the cluster event stream: what readers receive, and what happens to slow readers.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -27,7 +27,7 @@ function setUp(cluster: () => string, events: readonly Event[] = []) {
   return { feed, timers, asked: () => asked }
 }
 
-test('readers get the state, then what changes; without readers nothing is done', async () => {
+test('readers get the current state and then changes, and nothing runs without readers', async () => {
   let state = '{"n":1}'
   const { feed, timers, asked } = setUp(() => state)
   const stream = feed.open()
@@ -44,7 +44,7 @@ test('readers get the state, then what changes; without readers nothing is done'
   assert.equal(asked(), before)
 })
 
-test('who does not read is cut off, the others go on', async () => {
+test('a reader that falls behind is disconnected, and the others continue', async () => {
   let n = 0
   const { feed, timers } = setUp(() => `"${'x'.repeat(300_000)}${n++}"`)
   const lazy = feed.open()[Symbol.asyncIterator]()
@@ -59,7 +59,7 @@ test('who does not read is cut off, the others go on', async () => {
   assert.equal(timers.timerCount, 0)
 })
 
-test('there are so many readers and no more', () => {
+test('the number of readers is limited', () => {
   const { feed } = setUp(() => '{}')
   const readers = Array.from({ length: 64 }, () => feed.open()[Symbol.asyncIterator]())
   assert.throws(() => feed.open(), { code: 'TOO_MANY_STREAMS', status: 503 })

@@ -1,5 +1,5 @@
-// Server-sent events for everybody who watches the cluster. Something is asked and computed only while somebody does, once for all of
-// them; who does not keep up is cut off, so that nothing grows.
+// The server-sent event stream of the cluster. Data is collected only while there are readers, and once for all of them. Slow readers
+// are disconnected, which bounds memory use.
 
 import { stackOfError } from '../../base/error-text.ts'
 import type { Logger, Timer, Timers } from '../../env/env.ts'
@@ -21,7 +21,7 @@ const TICK_MS = 1_000
 /** Statistics come with every second tick. */
 const STATS_TICKS = 2
 export const READERS_MAX = 64
-/** About half a minute of an eventful cluster. */
+/** The buffer limit per reader: about half a minute of events in a busy cluster. */
 const WAITING_BYTES_MAX = 1024 * 1024
 const EVENTS_MAX = 200
 
@@ -37,7 +37,7 @@ export class Feed {
     this.#options = options
   }
 
-  /** Throws ApiError `TOO_MANY_STREAMS`. Counts as a reader from the first piece that is asked for. */
+  /** Throws ApiError `TOO_MANY_STREAMS`. The caller counts as a reader once it starts iterating. */
   open(newFilter: NewFilter = () => () => true): AsyncIterable<string> {
     if (this.#readers.size >= READERS_MAX) {
       throw new ApiError(
@@ -66,7 +66,7 @@ export class Feed {
       reader.give(frame('stats', { nodes: await watch.stats() }))
     })
     if (this.#timer === undefined) {
-      // What happened before is a list that is asked for by itself.
+      // Skip past events. Clients fetch those with a separate request.
       this.#run(() => this.#newEvents())
       this.#later()
     }
@@ -91,7 +91,7 @@ export class Feed {
     })
   }
 
-  /** What fails here is a defect: the readers are let go, so that they see it and come again. */
+  /** A failure here is a bug. It ends all streams, so that readers notice and reconnect. */
   #run(act: () => Promise<unknown>): void {
     act().catch((error: unknown) => {
       const cause = stackOfError(error)
@@ -113,7 +113,7 @@ export class Feed {
     if (++this.#ticks % STATS_TICKS === 0) this.#give(frame('stats', { nodes: await watch.stats() }))
   }
 
-  /** None the first time. */
+  /** The first call only records the position and returns no events. */
   async #newEvents(): Promise<readonly Event[]> {
     const after = this.#seen
     const { events, next } = await this.#options.watch.events(EVENTS_MAX, after ?? new Map())
@@ -126,7 +126,7 @@ export class Feed {
   }
 }
 
-/** `1:120,2:98`, as `next` of a list of events. */
+/** Parses the `next` cursor of an event list, such as `1:120,2:98`. */
 export function positionsOf(text: string): ReadonlyMap<number, number> {
   const pairs = text === '' ? [] : text.split(',')
   return new Map(pairs.map((one) => one.split(':').map(Number) as [number, number]))
@@ -136,7 +136,7 @@ function frame(event: string, data: unknown): string {
   return `event: ${event}\ndata: ${typeof data === 'string' ? data : JSON.stringify(data)}\n\n`
 }
 
-/** One stream, as the HTTP port reads it: it asks for the next piece when the caller has taken enough of those before. */
+/** One client's stream. The HTTP server pulls the next chunk when the client has consumed enough of the earlier ones. */
 class Reader implements AsyncIterator<string, undefined> {
   readonly newFilter: NewFilter
   readonly #left: () => void

@@ -1,6 +1,5 @@
-// Happenings that concern many partitions at once, as one line each: who leads, who is in sync, who has no leader. Nothing is logged
-// where it happens, since a node with thousands of partitions would write thousands of lines; instead this looks once a second and
-// tells what is different.
+// Logs leader changes, ISR changes and offline partitions, with one line for many partitions. Logging each change directly would
+// produce thousands of lines, so this polls once a second and logs the differences.
 
 import type { Broker } from '../../broker/broker.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
@@ -23,21 +22,21 @@ export interface HappeningsOptions {
 }
 
 const LOOK_MS = 1_000
-/** Partitions that are looked at before others have their turn. */
+/** The number of partitions to check before yielding to the event loop. */
 const PARTITIONS_PER_TURN = 500
 const NAMED_MAX = 5
 
-/** As it was when it was last looked at. */
+/** A partition's state at the previous check. */
 interface Known {
-  /** Of the leadership of this node; -1: another one leads, or nobody. */
+  /** The leader epoch if this node leads the partition, otherwise -1. */
   epoch: number
-  /** Replicas that are out of sync; of a partition that this node leads. */
+  /** The out-of-sync replicas, if this node leads the partition. */
   missing: readonly NodeId[]
-  /** Looks in a row without any leader. */
+  /** The number of consecutive checks without a leader. */
   leaderless: number
 }
 
-/** What one look has found, by what there is to say. */
+/** The changes found by one check, grouped by log message. */
 interface Found {
   readonly taken: Partition[]
   readonly fellOut: Map<NodeId, Partition[]>
@@ -48,7 +47,7 @@ interface Found {
 
 const NOBODY: readonly NodeId[] = []
 
-/** With the changes of the metadata, until the returned function is called. */
+/** Logs partition, node and metadata changes until the returned function is called. */
 export function logHappenings(options: HappeningsOptions): () => void {
   const happenings = new Happenings(options)
   const changes = logChanges({ ...options, log: options.env.log })
@@ -65,7 +64,7 @@ class Happenings {
   #closed = false
   readonly #node: NodeHappenings
 
-  /** Looks until `close`. */
+  /** Polls until `close`. */
   constructor(options: HappeningsOptions) {
     this.#options = options
     this.#node = new NodeHappenings({ ...options, log: options.env.log })
@@ -115,7 +114,7 @@ class Happenings {
     }
     const led = this.#isLed(partition)
     const leaderless = led ? 0 : before.leaderless + 1
-    // Elections take less than a second: what has no leader twice in a row is worth a line.
+    // Elections take less than a second, so log only partitions that are leaderless in two consecutive checks.
     if (leaderless === 2) found.leaderless.push(partition)
     if (led && before.leaderless > 1) found.ledAgain.push(partition)
     return { epoch: -1, missing: NOBODY, leaderless }

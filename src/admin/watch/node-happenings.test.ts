@@ -1,4 +1,4 @@
-// Each happening is one line, and so is its end.
+// Tests that each node event is logged once when it starts and once when it ends.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -14,7 +14,7 @@ interface State {
   leaves: boolean
 }
 
-/** What is said when the state was as given, for one look after the other. */
+/** Returns the lines that are logged at each check, for a sequence of states. */
 function said(...looks: readonly Partial<State>[]): string[][] {
   const lines: string[] = []
   const state: State = { controllerId: asNodeId(2), fit: true, storageFull: false, leaves: false }
@@ -42,7 +42,7 @@ function said(...looks: readonly Partial<State>[]): string[][] {
   })
 }
 
-test('no controller: where that lasts', () => {
+test('a missing controller is logged only if it persists', () => {
   const none = { controllerId: undefined }
   assert.deepEqual(said({}, none, { controllerId: asNodeId(3) }), [[], [], []])
   assert.deepEqual(said({}, none, none, none, { controllerId: asNodeId(1) }, {}), [
@@ -55,7 +55,7 @@ test('no controller: where that lasts', () => {
   ])
 })
 
-test('a disk that does not answer; one that is full is no such, nor that of a node that leaves', () => {
+test('a stalled disk is logged, but a full disk or a leaving node does not count as stalled', () => {
   assert.deepEqual(said({ fit: false }, {}, { fit: true }, {}), [
     ['WARN  the disk is stalled: leaderships are moving to other nodes'],
     [],

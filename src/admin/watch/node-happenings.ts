@@ -1,4 +1,4 @@
-// Happenings of the node as a whole, as a line each: the controller, its elections, its disk.
+// Logs node-level events: controller changes, elections and disk stalls.
 
 import type { NodeId } from '../../base/brand.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
@@ -21,7 +21,7 @@ export class NodeHappenings {
   readonly #options: NodeHappeningsOptions
   readonly #elections = new Map<string, number>()
   #isController = false
-  /** In a row. */
+  /** The number of consecutive checks without a controller. */
   #looksWithoutController = 0
   #stalled = false
 
@@ -29,7 +29,7 @@ export class NodeHappenings {
     this.#options = options
   }
 
-  /** Tells what is different since the last look. */
+  /** Logs what has changed since the previous call. */
   look(): void {
     this.#lookAtController()
     this.#lookAtElections()
@@ -63,7 +63,7 @@ export class NodeHappenings {
     }
   }
 
-  /** That it is full is said by the storage. */
+  /** Logs stalls only. The storage layer logs a full disk itself. */
   #lookAtDisk(): void {
     const { log, nodeId, host } = this.#options
     const stalled = !host.isLeaderEligible(nodeId) && !host.storageFull && !host.leaves

@@ -1,5 +1,5 @@
-// What one node tells of its work in a few numbers, all read from its metrics: now, and every five seconds of the last quarter of an
-// hour. Counters go on for as long as the process runs; whoever draws takes the difference of two.
+// A node's key statistics, read from its metrics: the current values, and a sample every five seconds for the last 15 minutes.
+// Counters are cumulative for the life of the process, so clients compute rates from two samples.
 
 import type { Observations } from '../../base/metrics/histogram.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
@@ -29,7 +29,7 @@ export interface NodeStatsOptions {
   readonly space: Measured<DiskSpace>
 }
 
-/** Histograms whose times are told of the last interval. */
+/** The histograms whose latencies are reported for the last interval. */
 const TIMES = {
   produceMs: ['chronik_request_duration_seconds', { api: 'Produce' }],
   fetchMs: ['chronik_request_duration_seconds', { api: 'Fetch' }],
@@ -61,7 +61,7 @@ export class StatsHistory {
     this.#timer?.cancel()
   }
 
-  /** The newest of so many seconds, oldest first. */
+  /** Returns the samples of the last `seconds` seconds, oldest first. */
   samples(seconds: number): readonly NodeStats[] {
     const count = Math.floor((seconds * 1000) / INTERVAL_MS)
     return count === 0 ? [] : this.#samples.slice(-count)
@@ -71,7 +71,7 @@ export class StatsHistory {
     const { nodeId, clock, space, timers } = this.#options
     const turns = new Turns(timers)
     const sum = (name: string): Promise<number> => this.#sum(name, turns)
-    // First, since they take a few turns where there are thousands of partitions: the others are all of one moment.
+    // Read these first, because they take several event loop turns with thousands of partitions. The rest are then from one instant.
     const logBytes = await sum('chronik_partition_bytes')
     const leaders = await sum('chronik_partitions_led')
     const { loopMs, ...times } = this.#times
@@ -141,7 +141,7 @@ export class StatsHistory {
   }
 }
 
-/** Null: nothing was observed, or it took longer than is told apart. */
+/** Returns null if there were no observations, or if the value is above the histogram's highest bucket. */
 function milliseconds(seconds: number | undefined): number | null {
   if (seconds === undefined || !Number.isFinite(seconds)) return null
   return Number((seconds * 1000).toPrecision(3))

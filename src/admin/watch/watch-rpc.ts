@@ -56,7 +56,7 @@ const question = json.variants({
 const ANSWERS = { stats, history: json.array(stats), events: json.array(event) }
 
 export type Question = json.Infer<typeof question>
-/** By the kind of the question. */
+/** The response type for each kind of query. */
 export type Answers = json.ObjectOf<typeof ANSWERS>
 
 export const WATCH_RPC = defineRpc({

@@ -1,5 +1,4 @@
-// A node that is watched: it takes its statistics, answers what others ask of it, and knows how to ask them. Where HTTP is off, nobody
-// can look, and nothing of this runs.
+// Sets up monitoring on a node: it samples statistics, serves other nodes' queries and queries them. Not used if HTTP is off.
 
 import { statusOf } from '../cluster-status.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
@@ -24,7 +23,7 @@ export interface WatchingOptions {
   readonly events: EventLog
 }
 
-/** What is known in memory needs no longer; a slower node counts as silent. */
+/** Enough for data that is served from memory. A slower node counts as unresponsive. */
 const ANSWER_MS_MAX = 700
 
 export class Watching {
@@ -47,7 +46,7 @@ export class Watching {
       clock,
       own,
       nodes: () => admin.view().nodes,
-      // The RPC has checked that the answer fits the question's kind.
+      // The RPC has already validated the response against the query's kind.
       ask: (node, question) => WATCH_RPC.tryCall(calls, asNodeId(node), question, ANSWER_MS_MAX) as Promise<never>,
     })
     this.feed = new Feed({

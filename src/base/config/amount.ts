@@ -1,12 +1,12 @@
-// What people write where a config takes a bare number (`7d`, `512MB`, `1,000`), as the number that it takes. Nothing is taken that way:
-// the refusal says what to write.
+// Converts human-style amounts (`7d`, `512MB`, `1,000`) to the plain number that a config expects. Such values are never accepted;
+// the result is only suggested in the error message.
 
 const SECOND_MS = 1000
 const MINUTE_MS = 60 * SECOND_MS
 const HOUR_MS = 60 * MINUTE_MS
 const KIB = 1024
 
-/** In milliseconds, by the beginning of the word. */
+/** Patterns for time units, each with the unit's length in milliseconds. */
 const times: readonly (readonly [RegExp, number])[] = [
   [/^(ms|milli\w*)$/, 1],
   [/^(s|secs?|seconds?)$/, SECOND_MS],
@@ -24,13 +24,13 @@ const sizes: readonly (readonly [RegExp, number])[] = [
   [/^ti?b?$/, KIB ** 4],
 ]
 
-/** Undefined where the text is no amount of what the config counts, or no whole number of it. */
+/** Returns the amount in the unit of config `name`, or undefined if the text has the wrong kind of unit or is not a whole amount. */
 export function amountIn(name: string, text: string): number | undefined {
   const plain = text.trim().toLowerCase()
   const match = /^([\d.,_' ]*\d(?:e\d{1,2})?)\s*([a-z]*)$/.exec(plain)
   if (match === null) return undefined
   const [, digits = '', unit = ''] = match
-  // Thousands in groups; what looks like a decimal comma could be meant either way.
+  // Accept thousands separators only. A comma that might be a decimal comma is ambiguous.
   const isGrouped = /^\d{1,3}([,_' ]\d{3})+$/.test(digits)
   const number = Number(isGrouped ? digits.replaceAll(/\D/g, '') : digits)
   const factor = unit === '' ? 1 : factorOf(name, unit)

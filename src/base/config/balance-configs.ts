@@ -1,4 +1,4 @@
-// What the controller moves without an operator. All of it is off by default.
+// Configs for automatic balancing and dead node replacement by the controller. Both are disabled by default.
 
 import { booleanConfig, longConfig } from './definition.ts'
 

@@ -1,4 +1,4 @@
-// Config tables: parsing, refusals, and where a value comes from.
+// Tests of the config tables: parsing, validation, and the source of each value.
 
 import assert from 'node:assert/strict'
 import test from 'node:test'
@@ -19,7 +19,7 @@ import { refuseDynamicBrokerConfig, validateBrokerConfigs, validateTopicConfigs 
 
 const map = (entries: Record<string, string>) => new Map(Object.entries(entries))
 
-test('every default is valid and honoured', () => {
+test('every default is valid and supported', () => {
   for (const table of [topicConfigs, allBrokerConfigs]) {
     for (const [name, definition] of Object.entries(table)) {
       const parsed = parseConfig(name, definition, definition.defaultText)
@@ -29,7 +29,7 @@ test('every default is valid and honoured', () => {
   }
 })
 
-test('integers: any 64-bit value parses, clamped to the safe integers, others are refused', () => {
+test('any 64-bit integer parses and is clamped to a safe integer; other values are rejected', () => {
   const definition = topicConfigs['retention.bytes']
   fc.assert(
     fc.property(fc.bigInt({ min: -1n, max: 2n ** 63n - 1n }), (value) => {
@@ -42,7 +42,7 @@ test('integers: any 64-bit value parses, clamped to the safe integers, others ar
   }
 })
 
-test('a refused number says what to write instead', () => {
+test('the error for an invalid number suggests the correct value', () => {
   const said = (name: string, text: string): string => {
     const refused = validateBrokerConfigs([[name, text]]) ?? ''
     assert.match(refused, new RegExp(`^Invalid value .* for configuration ${name}: `))
@@ -80,7 +80,7 @@ test('range, enum and list are checked, and the message names them', () => {
   assert.equal(check('retention.ms', ' 1000 '), undefined)
 })
 
-test('what is valid in Kafka and not honoured here is refused with the reason', () => {
+test('a value that Kafka accepts but Chronik does not support is rejected with a reason', () => {
   const refused: [string, string, RegExp][] = [
     ['file.delete.delay.ms', '60001', /removed immediately/],
     ['unclean.leader.election.enable', 'true', /could lose acknowledged records/],
@@ -96,7 +96,7 @@ test('what is valid in Kafka and not honoured here is refused with the reason', 
   assert.match(validateBrokerConfigs([['log.roll.jitter.hours', '1']]) ?? '', /no burst/)
 })
 
-test('keys of an identity provider come from a safe place', () => {
+test('the JWKS URL must point to a secure source', () => {
   const refused = (url: string) =>
     validateBrokerConfigs([['sasl.oauthbearer.jwks.endpoint.url', url]])
       ?.split(': ')
@@ -114,7 +114,7 @@ test('keys of an identity provider come from a safe place', () => {
   assert.match(refused('https://me:secret@id/keys') ?? '', /^leave out the user/)
 })
 
-test('compaction: its policies, its lags', () => {
+test('cleanup policies and compaction lags are validated', () => {
   for (const policy of ['compact', 'delete', 'compact,delete', '']) {
     assert.equal(validateTopicConfigs([['cleanup.policy', policy]]), undefined)
   }
@@ -127,7 +127,7 @@ test('compaction: its policies, its lags', () => {
   assert.match(lags('6', '5') ?? '', /min\.compaction\.lag\.ms \(6\) is greater/)
 })
 
-test('unknown names are refused, inherited ones too', () => {
+test('unknown names are rejected, including inherited object properties', () => {
   assert.match(validateTopicConfigs([['retention', '1']]) ?? '', /Unknown topic config name/)
   assert.match(validateTopicConfigs([['toString', '1']]) ?? '', /Unknown topic config name/)
   assert.match(validateTopicConfigs([['retention.ms', null]]) ?? '', /Null value/)
@@ -136,7 +136,7 @@ test('unknown names are refused, inherited ones too', () => {
   assert.match(refuseDynamicBrokerConfig('num.io.threads', true) ?? '', /io\.threads .*event loop/)
 })
 
-test('a topic value wins over broker synonyms, the finer synonym over the coarser', () => {
+test('a topic override takes precedence over broker synonyms, and a finer time unit over a coarser one', () => {
   const staticBroker = map({ 'log.retention.hours': '2', 'log.retention.minutes': '3' })
   assert.equal(resolveTopicConfigs({ staticBroker })['retention.ms'], 180_000)
   const dynamic = { staticBroker, dynamicDefaultBroker: map({ 'log.retention.hours': '1' }) }
@@ -188,7 +188,7 @@ test('broker configs: typed values, read-only ones are marked', () => {
   assert.equal(refuseDynamicBrokerConfig('log.retention.ms', true), undefined)
 })
 
-test('what a topic is described with can be set in Kafka, unless it was set to what only this broker has', () => {
+test("a topic's described configs are valid in Kafka, unless one was set to a Chronik-only value", () => {
   const staticBroker = new Map<string, string>()
   const names = (topic: Record<string, string>) =>
     describeTopicConfigs({ staticBroker, topic: map(topic) })
@@ -208,7 +208,7 @@ test('a definition cannot be reached by two names with different defaults', () =
   )
 })
 
-test('what a topic sets over what is in force for all is the same as when everything is looked up', () => {
+test('applying topic overrides to the resolved defaults gives the same result as resolving every config', () => {
   const staticBroker = new Map([
     ['log.retention.hours', '5'],
     ['log.cleanup.policy', 'compact'],

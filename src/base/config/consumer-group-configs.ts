@@ -1,4 +1,4 @@
-// The broker configs of groups of the consumer protocol (KIP-848), besides the defaults of their group configs.
+// The broker configs for consumer-protocol groups (KIP-848), apart from the defaults of their group configs.
 
 import { enumConfig, intConfig, listConfig } from './definition.ts'
 

@@ -1,20 +1,20 @@
-// What a config is: its type, default, valid values, documentation, and which of its values this version does not honour.
-// In the spirit of Kafka's ConfigDef. The tables in `topic-configs.ts` and `broker-configs.ts` are made of these; flags,
-// environment, the config file, CreateTopics, AlterConfigs, DescribeConfigs and the generated reference all read them.
+// Config definitions, similar to Kafka's ConfigDef: type, default, valid values, documentation, and which values this version does
+// not support. The tables in `topic-configs.ts` and `broker-configs.ts` consist of these. Flags, environment variables, the config
+// file, CreateTopics, AlterConfigs, DescribeConfigs and the generated reference all read them.
 //
-// A value that would be accepted and then ignored is worse than an error, so a definition refuses what is not honoured.
+// Accepting a value and then ignoring it is worse than an error, so a definition rejects unsupported values.
 
 export type ConfigType = 'boolean' | 'int' | 'long' | 'double' | 'string' | 'list' | 'enum' | 'password'
 export type ConfigValue = boolean | number | string | readonly string[]
 export type Importance = 'high' | 'medium' | 'low'
 
-/** As Kafka's update modes: fixed at start, changeable for one broker, or changeable for one broker or for all at once. */
+/** Kafka's dynamic update modes: fixed at startup, updatable per broker, or updatable both per broker and cluster-wide. */
 export type DynamicMode = 'read-only' | 'per-broker' | 'cluster-wide'
 
 export interface ConfigDefinition<T extends ConfigValue = ConfigValue> {
   readonly type: ConfigType
   readonly default: T
-  /** The default as text, which may say more than the value (a 64-bit maximum does not fit a safe integer). */
+  /** The default as text. It can be more exact than `default`, because Long.MAX_VALUE is not a safe integer. */
   readonly defaultText: string
   readonly documentation: string
   readonly importance: Importance
@@ -22,20 +22,20 @@ export interface ConfigDefinition<T extends ConfigValue = ConfigValue> {
   /** Inclusive bounds of a number. */
   readonly min: number | undefined
   readonly max: number | undefined
-  /** The only values of an enum, and the only elements of a list that has them. */
+  /** The allowed values of an enum, or the allowed elements of a list. Undefined if unrestricted. */
   readonly values: readonly string[] | undefined
   /**
-   * Why a valid value is refused by this version, or undefined when it is honoured. (A method, so that definitions of
-   * every value type fit one table.)
+   * Returns the reason why this version rejects an otherwise valid value, or undefined if the value is supported. It is declared as a
+   * method so that definitions of all value types fit in one table.
    */
   refuse(value: T): string | undefined
-  /** Broker configs that a topic config falls back to, most important first. */
+  /** The broker configs that a topic config falls back to, in order of precedence. */
   readonly synonyms: readonly ConfigSynonym[]
 }
 
 export interface ConfigSynonym {
   readonly name: string
-  /** One unit of the synonym in units of the config, e.g. 3600000 from hours to milliseconds. */
+  /** The factor from the synonym's unit to the config's unit, e.g. 3600000 from hours to milliseconds. */
   readonly scale: number
 }
 
@@ -66,7 +66,7 @@ interface NumberOptions extends Options<number> {
 const INT_MAX = 2 ** 31 - 1
 const INT_MIN = -(2 ** 31)
 
-/** Stands for every 64-bit value above the safe integers, Kafka's Long.MAX_VALUE among them. */
+/** Represents every 64-bit value above the safe integer range, including Kafka's Long.MAX_VALUE. */
 export const LONG_MAX = Number.MAX_SAFE_INTEGER
 export const LONG_MAX_TEXT = '9223372036854775807'
 
@@ -95,7 +95,7 @@ export function stringConfig(options: Options<string>): ConfigDefinition<string>
   return { ...common(options), type: 'string', defaultText: options.default }
 }
 
-/** A text that nobody is told, once it is set. */
+/** A sensitive string, whose value is never displayed or returned. */
 export function passwordConfig(options: Omit<Options<string>, 'default'>): ConfigDefinition<string> {
   return { ...common({ default: '', ...options }), type: 'password', defaultText: '' }
 }
@@ -107,7 +107,7 @@ export function listConfig(
   return { ...common(options), values: options.values, type: 'list', defaultText: options.default.join(',') }
 }
 
-/** One of a few words. */
+/** A string from a fixed set of values. */
 export function enumConfig<const T extends string>(
   options: Options<NoInfer<T>> & { readonly values: readonly T[] },
 ): ConfigDefinition<T> {

@@ -1,9 +1,9 @@
-// TLS of listeners, by Kafka's names (SslConfigs, BrokerSecurityConfigs). Each may also be set for one listener alone, as
+// The TLS configs of listeners, with Kafka's names (SslConfigs, BrokerSecurityConfigs). Each can also be set per listener, as
 // `listener.name.NAME.ssl.…`.
 
 import { enumConfig, listConfig, passwordConfig, stringConfig } from './definition.ts'
 
-/** Those that name files. */
+/** The TLS configs whose values are file paths. */
 export const STORE_LOCATIONS = ['ssl.keystore.location', 'chronik.ssl.key.location', 'ssl.truststore.location'] as const
 
 const STORE_TYPES = ['', 'PEM', 'PKCS12', 'JKS'] as const

@@ -1,5 +1,6 @@
-// The group configs: Kafka's names and defaults (GroupConfig) for consumer and share groups, and our own under `chronik.`. They belong
-// to a group id, whether or not such a group exists. Classic groups have none: their members bring their own timeouts.
+// The group configs: Kafka's names and defaults (GroupConfig) for consumer and share groups, and Chronik's own under `chronik.`. They
+// are attached to a group id, whether or not the group exists. Classic groups have none, because their members specify their own
+// timeouts.
 
 import { booleanConfig, type ConfigValues, enumConfig, intConfig, stringConfig } from './definition.ts'
 import { groupDefaultConfigs, type GroupDefaultName } from './group-default-configs.ts'

@@ -71,7 +71,7 @@ export interface GroupConfigBounds {
   readonly max: GroupDefaultName
 }
 
-/** By the name of the group config. */
+/** The broker configs that hold each group config's default and bounds, keyed by group config name. */
 export const GROUP_CONFIG_BOUNDS: ReadonlyMap<string, GroupConfigBounds> = new Map(
   Object.keys(groupDefaultConfigs).flatMap((min) => {
     const [, kind, name] = /^group\.(\w+)\.min\.(.+)$/.exec(min) ?? []
@@ -81,7 +81,7 @@ export const GROUP_CONFIG_BOUNDS: ReadonlyMap<string, GroupConfigBounds> = new M
   }),
 )
 
-/** Undefined when each default lies within its bounds, and heartbeats are more frequent than session timeouts. */
+/** Returns an error message unless every default is within its bounds and each heartbeat interval is below its session timeout. */
 export function groupDefaultsProblem(valueOf: (name: GroupDefaultName) => number): string | undefined {
   const shown = (name: GroupDefaultName): string => `${name} (${valueOf(name)})`
   for (const { default: name, min, max } of GROUP_CONFIG_BOUNDS.values()) {

@@ -1,4 +1,4 @@
-// A config that can be set does something: its name is read somewhere outside the tables.
+// Checks that every settable config has an effect, meaning that some code outside the config tables reads it.
 
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -12,10 +12,10 @@ import { topicConfigs } from './topic-configs.ts'
 
 const SOURCE = join(import.meta.dirname, '..', '..')
 
-/** Whatever they are set to, it holds: they say how much may be lost, and nothing is. */
+/** Every value of these configs is satisfied, because they bound how much data may be lost and Chronik loses none. */
 const KEPT_ANYWAY: ReadonlySet<string> = new Set(['flush.messages', 'flush.ms'])
 
-/** Of the tables' own room, or of all the others. */
+/** Returns the source text of the config module (`tables`) or of all other modules (`others`). */
 function sources(which: 'tables' | 'others'): string {
   const files = readdirSync(SOURCE, { recursive: true, encoding: 'utf8' })
   return files
@@ -46,9 +46,9 @@ function canBeSet(definition: AnyConfigDefinition): boolean {
 
 test('every config that can be set is read by the node', () => {
   const [tables, others] = [sources('tables'), sources('others')]
-  // The tables name each; what reads one there takes it from the configs in force.
+  // The tables mention every name, so only a lookup in the effective configs counts as a read there.
   const isRead = (name: string) => others.includes(`'${name}'`) || tables.includes(`config['${name}']`)
-  // The defaults and bounds of group configs take effect through those.
+  // The defaults and bounds of group configs take effect through the group configs.
   const unread = (name: string) => !isRead(name) && !KEPT_ANYWAY.has(name) && !Object.hasOwn(groupDefaultConfigs, name)
   const settable = [brokerConfigs, topicConfigs, groupConfigs]
     .flatMap((table) => Object.entries<AnyConfigDefinition>(table))

@@ -1,11 +1,11 @@
-// The value of `sasl.jaas.config`: one login module with its options, `class required username="…" password="…";`.
+// Parses `sasl.jaas.config`: one login module with its options, `class required username="…" password="…";`.
 
 export interface JaasEntry {
   readonly module: string
   readonly options: ReadonlyMap<string, string>
 }
 
-/** Undefined where the text has another form. It holds passwords, so no message may quote it. */
+/** Returns undefined if the text is malformed. The text contains passwords, so error messages must never quote it. */
 export function parseJaas(text: string): JaasEntry | undefined {
   const [, module, list] = /^\s*([\w.$]+)\s+(?:required|requisite|sufficient|optional)\b([^]*);\s*$/i.exec(text) ?? []
   if (module === undefined || list === undefined) return undefined

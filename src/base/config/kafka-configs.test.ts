@@ -1,4 +1,4 @@
-// Every config of Kafka 4.4 is one of ours, with the same bounds and dynamic mode, or is said to differ and why.
+// Checks that every config of Kafka 4.4 either exists here with the same bounds and dynamic mode, or has a documented difference.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -39,7 +39,7 @@ function differences(config: KafkaConfig, ours: AnyConfigDefinition): string[] {
   const unbounded = [undefined, -(2 ** 31), 2 ** 31 - 1]
   const isSame = (one: number | undefined, other: number | string | undefined): boolean =>
     one === other || (other === undefined && unbounded.includes(one))
-  // Hours and minutes end where they would no longer fit as milliseconds.
+  // Configs in hours or minutes are capped so that they still fit when converted to milliseconds.
   const scaled = /\.(hours|minutes)$/.test(config.name)
   return [
     ...(isSame(ours.min, min) ? [] : [`min ${ours.min}`]),
@@ -47,7 +47,7 @@ function differences(config: KafkaConfig, ours: AnyConfigDefinition): string[] {
   ]
 }
 
-test('every broker config of Kafka is ours, or it is said why not', () => {
+test('every Kafka broker config is either supported or listed with the reason why not', () => {
   const broker = kafka.filter(({ kind }) => kind === 'broker')
   assert.ok(broker.length > 300)
   for (const { name } of broker) {
@@ -65,7 +65,7 @@ test('every broker config of Kafka is ours, or it is said why not', () => {
   assert.match(findKafkaOnly('zookeeper.connect')?.why ?? '', /in version 4/)
 })
 
-test('bounds and dynamic modes are those of Kafka, or the decision names the config', () => {
+test("bounds and dynamic modes match Kafka's, unless the decision record lists the config", () => {
   const differing = kafka.filter((config) => {
     const ours = tableOf(config)[config.name]
     return ours !== undefined && differences(config, ours).length > 0

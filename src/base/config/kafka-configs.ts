@@ -1,20 +1,20 @@
-// The broker configs of Kafka that this broker does without, and why: who brings Kafka's own file, or sets one of them, is told.
-// A test compares the names with Kafka's.
+// The Kafka broker configs that Chronik does not have, each with the reason that a user who sets it is shown, for example when
+// reusing a Kafka properties file. A test compares the names with Kafka's.
 
 import { kafkaOnlySecurity } from './kafka-security-configs.ts'
 import { startConfigDefinition } from './listener-configs.ts'
 
 export interface KafkaOnly {
-  /** Those that end with a dot stand for all that begin like it. */
+  /** A name that ends with a dot matches every config with that prefix. */
   readonly names: readonly string[]
-  /** Follows the name and a colon. */
+  /** The reason, printed after the config name and a colon. */
   readonly why: string
   /**
-   * Present: a promise that can't be kept here with any other value, such as access control. Who relies on it must not go without
-   * unawares.
+   * If present, the only accepted value. Any other value asks for a guarantee that Chronik cannot give, such as access control, so it
+   * must not be silently ignored.
    */
   readonly only?: string
-  /** As `only`, where several values promise nothing more than holds here. `values` describes them for the manual. */
+  /** Like `only`, for configs where several values are safe to ignore. `values` describes them for the manual. */
   readonly harmless?: { readonly values: string; readonly test: (text: string) => boolean }
 }
 
@@ -182,7 +182,7 @@ const kafkaOnly: readonly KafkaOnly[] = [
   },
 ]
 
-/** What is not on Kafka's list of broker configs, and is said all the same: by tools, by files of older versions. */
+/** Configs that are not in Kafka's list of broker configs but still appear in tools and in the files of older versions. */
 const unlisted: readonly KafkaOnly[] = [
   {
     names: ['replica.alter.log.dirs.io.max.bytes.per.second'],
@@ -211,10 +211,10 @@ const unlisted: readonly KafkaOnly[] = [
 
 const PER_LISTENER = /^listener\.name\.[^.]+\.(?:(?:gssapi|oauthbearer|plain|scram-sha-256|scram-sha-512)\.)?(.+)$/
 
-/** Undefined: Kafka has no such broker config, or this broker has it too. */
+/** Returns undefined if Kafka has no such broker config, or if Chronik supports it. */
 export function findKafkaOnly(name: string): KafkaOnly | undefined {
   if (startConfigDefinition(name) !== undefined) return undefined
-  // What is said of one listener has no other reason than what is said of all.
+  // A per-listener config is unsupported for the same reason as its broker-wide form.
   const ofListener = PER_LISTENER.exec(name)?.[1]
   if (ofListener !== undefined) {
     if (startConfigDefinition(ofListener) === undefined) return findKafkaOnly(ofListener)
@@ -225,5 +225,5 @@ export function findKafkaOnly(name: string): KafkaOnly | undefined {
   return all.find(({ names }) => names.includes(name)) ?? all.find(({ names }) => names.some(isMeant))
 }
 
-/** For the documentation: those of Kafka 4. */
+/** The Kafka 4 broker configs that Chronik does not have, for the generated documentation. */
 export const kafkaOnlyConfigs: readonly KafkaOnly[] = kafkaOnly

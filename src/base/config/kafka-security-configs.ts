@@ -1,5 +1,5 @@
-// Kafka's security configs that this broker does not have. One may be left out only where that lets in nobody whom Kafka would keep out:
-// where it configures the broker as a client, or names what this broker does anyway. Any other value stops the start.
+// Kafka's security configs that Chronik does not have. Such a config is ignored only if that admits no client that Kafka would
+// reject: it either configures the broker as a client or describes what Chronik does anyway. Any other value fails startup.
 
 import { parseJaas } from './jaas.ts'
 import type { KafkaOnly } from './kafka-configs.ts'
@@ -117,7 +117,7 @@ export const kafkaOnlySecurity: readonly KafkaOnly[] = [
   },
 ]
 
-/** Whether a name that neither Kafka nor this broker knows is probably meant to protect something, as those of plugins are. */
+/** Whether an unknown config name, such as a plugin's, is probably security-related. */
 export const soundsLikeSecurity = (name: string): boolean =>
   /(?:^|[._-])(?:ssl|tls|sasl|jaas|security|o?auth\w*|acls?|principal|super|ldap|rbac|kerberos|delegation)(?:[._-]|$)/i.test(
     name,

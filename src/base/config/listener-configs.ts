@@ -16,13 +16,13 @@ const PER_LISTENER = new RegExp(
 )
 
 export interface ListenerConfigName {
-  /** In lower case, as is the mechanism. */
+  /** Lower case, like `mechanism`. */
   readonly listener: string
   readonly mechanism?: string
   readonly config: string
 }
 
-/** Undefined where the name is not that of a per-listener config. */
+/** Splits a per-listener config name into its parts. Returns undefined for any other name. */
 export function listenerConfigName(name: string): ListenerConfigName | undefined {
   const [, listener = '', mechanism, config = ''] = PER_LISTENER.exec(name) ?? []
   if (!Object.hasOwn(ofListeners, config)) return undefined
@@ -32,25 +32,25 @@ export function listenerConfigName(name: string): ListenerConfigName | undefined
   return applies ? { listener, mechanism, config } : undefined
 }
 
-/** Of any config that a broker can be started with. */
+/** Looks up the definition of a static broker config, including its per-listener forms. */
 export function startConfigDefinition(name: string): AnyConfigDefinition | undefined {
   const config = listenerConfigName(name)?.config ?? name
   return Object.hasOwn(allBrokerConfigs, config) ? allBrokerConfigs[config] : undefined
 }
 
-/** The effective text for a listener; undefined where neither it nor the node has one. */
+/** Returns the listener's override, else the broker-wide value, else undefined. */
 export function listenerConfigText(texts: ConfigTexts, listener: string, config: string): string | undefined {
   return ownListenerConfigText(texts, listener, config) ?? texts.get(config)
 }
 
-/** What is set for the listener alone. */
+/** Returns the listener's own override, without falling back to the broker-wide value. */
 export function ownListenerConfigText(texts: ConfigTexts, listener: string, config: string): string | undefined {
   return texts.get(`${PREFIX}${listener.toLowerCase()}.${config}`)
 }
 
 /**
- * The effective configs of a SASL listener, optionally for one mechanism. `texts` are the validated configs of the start; `ofNode` gives
- * the node's, which may change while it runs.
+ * The effective configs of a SASL listener, optionally for one mechanism. `texts` are the validated static configs; `ofNode` returns
+ * the broker-wide configs, which can change at runtime.
  */
 export function listenerSaslConfigs(
   texts: ConfigTexts,

@@ -1,4 +1,4 @@
-// SASL authentication and delegation tokens, by Kafka's names (BrokerSecurityConfigs).
+// The configs for SASL authentication and delegation tokens, with Kafka's names (BrokerSecurityConfigs).
 
 import { isLoopback } from '../hosts.ts'
 import { booleanConfig, intConfig, listConfig, longConfig, passwordConfig, stringConfig } from './definition.ts'

@@ -1,5 +1,5 @@
-// Where the cluster keeps what is beyond its disks: one address, and what S3 needs beside it. None of these have names of Kafka's, which
-// leaves them to its plugins.
+// The object store configs: the store's URL and the settings for S3. They have no Kafka names, because Kafka leaves such settings to
+// its plugins.
 
 import { isObjectName } from '../object-name.ts'
 import { booleanConfig, type ConfigValues, enumConfig, passwordConfig, stringConfig } from './definition.ts'
@@ -11,7 +11,7 @@ export type ObjectStoreAddress =
   | { readonly kind: 'directory'; readonly path: string }
   | { readonly kind: 's3'; readonly bucket: string; readonly prefix: string }
 
-/** Undefined for what is no address of a store. `prefix`: empty, or with a slash at its end. */
+/** Returns undefined for an invalid object store URL. The returned `prefix` is empty or ends with a slash. */
 export function parseObjectStore(address: string): ObjectStoreAddress | undefined {
   const path = /^file:\/\/(\/[^%?#]*[^/%?#])\/?$/.exec(address)?.[1]
   if (path !== undefined) return { kind: 'directory', path }
@@ -167,7 +167,7 @@ export type ObjectStoreConfigs = ConfigValues<typeof objectStoreConfigs>
 
 type Name = keyof typeof objectStoreConfigs
 
-/** Undefined when those that are set go together; `texts`: all that a node is started with. */
+/** Returns an error message if the object store configs in `texts`, the node's static configs, are inconsistent. */
 export function objectStoreProblem(texts: ReadonlyMap<string, string | null>): string | undefined {
   const isSet = (name: Name): boolean => {
     const text = texts.get(name)?.trim() ?? ''

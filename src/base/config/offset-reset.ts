@@ -3,7 +3,7 @@
 export type OffsetReset =
   | { readonly kind: 'earliest' }
   | { readonly kind: 'latest' }
-  /** The first record that is at most this old. */
+  /** Starts at the first record that is at most `durationMs` old. */
   | { readonly kind: 'by_duration'; readonly durationMs: number }
 
 const BY_DURATION = 'by_duration:'

@@ -1,4 +1,4 @@
-// From the text of a config to its value, or to a sentence that says what is wrong with it.
+// Parses the text of a config into its value, or into an error message.
 
 import { unreachable } from '../assert.ts'
 import { HIDDEN, shownValue } from '../redaction.ts'
@@ -8,8 +8,8 @@ import { type AnyConfigDefinition, type ConfigValue, LONG_MAX } from './definiti
 export type Parsed<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly message: string }
 
 /**
- * Parses and validates. `honoured` (the default) also refuses values that are valid in Kafka and not honoured here;
- * it is switched off for the configs that the node itself gives to its internal topics.
+ * Parses and validates a value. With `honoured` (the default), it also rejects values that are valid in Kafka but unsupported here.
+ * That check is disabled for the configs that the node itself sets on internal topics.
  */
 export function parseConfig(
   name: string,
@@ -40,7 +40,7 @@ function invalid(name: string, text: string, why: string): { ok: false; message:
   return { ok: false, message: `Invalid value ${text} for configuration ${name}: ${why}` }
 }
 
-/** Without a message: it is no whole number. */
+/** A failure without a message means that the text is not an integer. */
 type Attempt = { readonly ok: true; readonly value: ConfigValue } | { readonly ok: false; readonly message?: string }
 
 function parseValue(definition: AnyConfigDefinition, text: string): Attempt {

@@ -1,4 +1,4 @@
-// How much of a quota may be used at once, by Kafka's names (QuotaConfig), and how many quotas and ACLs there may be.
+// The quota window configs, which bound bursts and use Kafka's names (QuotaConfig), and the limits on the number of quotas and ACLs.
 
 import { intConfig } from './definition.ts'
 

@@ -1,6 +1,5 @@
-// Which value a config has, and where it comes from. A topic or group config looks at its own value first, then at its broker synonyms
-// (dynamic for this broker, dynamic for all, from this broker's own start), then takes its default. DescribeConfigs shows
-// that chain.
+// Resolves the effective value of a config and its source. A topic or group config uses its own override first, then its broker
+// synonyms (dynamic per-broker, dynamic cluster-wide, static), then its default. DescribeConfigs shows that chain.
 
 import { assert } from '../assert.ts'
 import { allBrokerConfigs, type BrokerConfigs, brokerConfigs } from './broker-configs.ts'
@@ -11,7 +10,7 @@ import { listenerConfigName, startConfigDefinition } from './listener-configs.ts
 import { parseConfig } from './parse.ts'
 import { type TopicConfigs, topicConfigs } from './topic-configs.ts'
 
-/** As in DescribeConfigs responses (`DescribeConfigsResponse.ConfigSource`). */
+/** The source ids in DescribeConfigs responses (`DescribeConfigsResponse.ConfigSource`). */
 export const ConfigSource = {
   topic: 1,
   dynamicBroker: 2,
@@ -22,7 +21,7 @@ export const ConfigSource = {
 } as const
 export type ConfigSourceId = (typeof ConfigSource)[keyof typeof ConfigSource]
 
-/** As in DescribeConfigs responses (`DescribeConfigsResponse.ConfigType`); an enum is a string there. */
+/** The type ids in DescribeConfigs responses (`DescribeConfigsResponse.ConfigType`). An enum is reported as a string. */
 export const configTypeIds = {
   boolean: 1,
   string: 2,
@@ -36,7 +35,7 @@ export const configTypeIds = {
 
 export type ConfigTexts = ReadonlyMap<string, string>
 
-/** Configs that were set, as validated text by name. */
+/** The configs set at each level of precedence, as maps from name to validated text. */
 export interface ConfigLayers {
   readonly topic?: ConfigTexts
   readonly group?: ConfigTexts
@@ -51,25 +50,25 @@ interface SourcedConfig {
   readonly source: ConfigSourceId
 }
 
-/** As it is told to others. */
+/** A config as reported to clients, with secrets hidden. */
 interface ShownConfig extends Omit<SourcedConfig, 'value'> {
-  /** Null: a password. */
+  /** Null for a password. */
   readonly value: string | null
 }
 
 export interface DescribedConfig extends ShownConfig {
   readonly definition: AnyConfigDefinition
   readonly readOnly: boolean
-  /** Every place that gives a value, the one in force first. */
+  /** Every source that sets a value, in order of precedence. */
   readonly synonyms: readonly ShownConfig[]
 }
 
-/** The values in force for a topic. Costs a walk over the whole table: keep the result until a layer changes. */
+/** Returns a topic's effective configs. This walks the whole table, so cache the result until a layer changes. */
 export function resolveTopicConfigs(layers: ConfigLayers): TopicConfigs {
   return valuesOf(topicConfigs, (name, definition) => topicChain(name, definition, layers)) as TopicConfigs
 }
 
-/** As `resolveTopicConfigs`, from what is in force for topics that set nothing: costs as much as the topic sets. */
+/** Like `resolveTopicConfigs`, but starts from the resolved defaults, so the cost depends only on the number of overrides. */
 export function overrideTopicConfigs(inherited: TopicConfigs, topic: ConfigTexts): TopicConfigs {
   if (topic.size === 0) return inherited
   const own = Object.fromEntries(selected(topicConfigs, [...topic.keys()]))
@@ -87,7 +86,7 @@ export function resolveGroupConfigs(layers: ConfigLayers, broker: BrokerConfigs)
   return values as GroupConfigs
 }
 
-/** `names` undefined: all. The value shown is the effective one; the synonyms show what was set. */
+/** Describes the configs in `names`, or all if it is undefined. Each value is the effective one; the synonyms show what was set. */
 export function describeGroupConfigs(
   layers: ConfigLayers,
   broker: BrokerConfigs,
@@ -100,7 +99,7 @@ export function describeGroupConfigs(
   }))
 }
 
-/** The values in force for this broker. */
+/** Returns this broker's effective configs. */
 export function resolveBrokerConfigs(layers: ConfigLayers): BrokerConfigs {
   return valuesOf(brokerConfigs, (name, definition) => brokerChain(name, definition, layers)) as BrokerConfigs
 }
@@ -108,8 +107,8 @@ export function resolveBrokerConfigs(layers: ConfigLayers): BrokerConfigs {
 const NOT_IN_KAFKA = /^(?:chronik|confluent)\./
 
 /**
- * `names` undefined: all, but for those that Kafka lacks and the topic does not set: tools create topics elsewhere with what
- * they see, and Kafka refuses names that it does not know. Unknown names are left out, as Kafka does.
+ * Describes the configs in `names`; unknown names are omitted, as in Kafka. If `names` is undefined, describes all configs except
+ * those that Kafka lacks and the topic does not set, because tools copy the result to Kafka clusters, which reject unknown names.
  */
 export function describeTopicConfigs(layers: ConfigLayers, names?: readonly string[]): DescribedConfig[] {
   const isShown = (name: string): boolean =>
@@ -122,7 +121,7 @@ export function describeTopicConfigs(layers: ConfigLayers, names?: readonly stri
     })
 }
 
-/** `names` undefined: all. Unknown names are left out, as Kafka does. */
+/** Describes the configs in `names`, or all if it is undefined. Unknown names are omitted, as in Kafka. */
 export function describeBrokerConfigs(layers: ConfigLayers, names?: readonly string[]): DescribedConfig[] {
   const table: Record<string, AnyConfigDefinition> = { ...allBrokerConfigs }
   for (const name of layers.staticBroker.keys()) {
@@ -205,7 +204,7 @@ function described(
   }
 }
 
-/** A topic config is shown in its own unit, wherever its value came from. */
+/** Converts a value inherited from a synonym (e.g. in hours) to the unit of the config itself. */
 function scaledText(entry: ChainEntry): string {
   if (entry.scale === 1) return entry.value
   const value = Number(entry.value)
@@ -220,13 +219,13 @@ function valuesOf(
   for (const [name, definition] of Object.entries(table)) {
     const inForce = chainOf(name, definition)[0]
     assert(inForce !== undefined, () => `${name} has no value`)
-    // Every layer was validated where it came in; a text that no longer parses means that check was skipped. What was
-    // honoured when it was set stays in force, so `honoured` is not asked again.
+    // Every layer was validated on input, so a parse failure here is a bug. A value that was supported when it was set stays in
+    // effect, so the `honoured` check is skipped.
     const parsed = parseConfig(name, definition, scaledText(inForce), { honoured: false })
     assert(parsed.ok, parsed.ok ? '' : parsed.message)
     values[name] = parsed.value
   }
-  // What grew name by name is a hash table to the engine; its copy has a fixed shape, and every request reads configs.
+  // V8 stores an object built key by key as a hash table. The copy has a fixed shape, which is faster, and every request reads configs.
   return { ...values }
 }
 

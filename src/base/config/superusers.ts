@@ -1,10 +1,10 @@
-// Principals as configs and access rules write them: `User:alice`, and several of them with semicolons, since names have commas.
+// Parses principals as written in configs and ACLs (`User:alice`). Lists are separated by semicolons, because names can contain commas.
 
 export function principalProblem(principal: string): string | undefined {
   return /^[^:]+:./su.test(principal) ? undefined : `a principal is written as User:name, not as "${principal}"`
 }
 
-/** Of `super.users`. */
+/** Splits the value of `super.users` into principals. */
 export const superusersIn = (text: string): readonly string[] =>
   text
     .split(';')

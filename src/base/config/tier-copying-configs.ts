@@ -1,4 +1,4 @@
-// How much copying to the object store may take of a node, by Kafka's names (RemoteLogManagerConfig).
+// The config that throttles uploads to tiered storage, with Kafka's name (RemoteLogManagerConfig).
 
 import { LONG_MAX, longConfig } from './definition.ts'
 

@@ -1,4 +1,4 @@
-// How much reading from the object store may take of a node, by Kafka's names where Kafka has one (RemoteLogManagerConfig).
+// The configs that limit reads from tiered storage, with Kafka's names where Kafka has them (RemoteLogManagerConfig).
 
 import { intConfig, longConfig } from './definition.ts'
 

@@ -1,10 +1,10 @@
-// What the configs of tiered topics mean together, after Kafka's LogConfig (KIP-405, KIP-950).
+// Cross-validation of the configs of tiered topics, following Kafka's LogConfig (KIP-405, KIP-950).
 
 import type { TopicConfigs } from './topic-configs.ts'
 
 type Retention = Pick<TopicConfigs, 'retention.ms' | 'retention.bytes' | 'local.retention.ms' | 'local.retention.bytes'>
 
-/** Configs of a topic that may speak against each other where it is tiered. */
+/** The topic configs that can conflict with each other when the topic is tiered. */
 export const TIERING_CONFIGS: ReadonlySet<string> = new Set([
   ...['remote.storage.enable', 'remote.log.copy.disable', 'remote.log.delete.on.disable'],
   ...['retention.ms', 'retention.bytes', 'local.retention.ms', 'local.retention.bytes'],
@@ -12,8 +12,8 @@ export const TIERING_CONFIGS: ReadonlySet<string> = new Set([
 ])
 
 /**
- * How much of a tiered topic each replica keeps on its own disk: never more than is kept at all, also where a default of the brokers
- * changed since it was set. Negative: no limit.
+ * Returns the local retention of a tiered topic; negative means unlimited. It is capped at the total retention, because a broker
+ * default may have changed since the local retention was validated.
  */
 export function localRetentionOf(config: Retention): { readonly ms: number; readonly bytes: number } {
   return {
@@ -22,15 +22,15 @@ export function localRetentionOf(config: Retention): { readonly ms: number; read
   }
 }
 
-/** -2 means: as the total. */
+/** Caps the local retention at the total retention. A local value of -2 means the same as the total. */
 function smaller(local: number, total: number): number {
   if (local < 0) return local === -2 ? total : Math.max(total, -1)
   return total < 0 ? local : Math.min(local, total)
 }
 
 /**
- * The brokers' default of `cleanup.policy` may become compaction after a topic was tiered. Such a topic keeps everything: no copy in the
- * bucket would follow what compaction leaves of it.
+ * Removes `compact` from the cleanup policy of a tiered topic. The broker default can change to compaction after a topic was tiered,
+ * and segments in tiered storage cannot be compacted.
  */
 export function neverBoth(config: TopicConfigs): TopicConfigs {
   const policy = config['cleanup.policy']
@@ -38,7 +38,7 @@ export function neverBoth(config: TopicConfigs): TopicConfigs {
   return { ...config, 'cleanup.policy': policy.filter((one) => one !== 'compact') }
 }
 
-/** Undefined: a topic with these configs in force can be tiered. */
+/** Returns an error message if a topic with these effective configs cannot be tiered. */
 export function tieredProblem(config: TopicConfigs): string | undefined {
   if (config['cleanup.policy'].includes('compact')) {
     return 'remote.storage.enable: compacted topics cannot be tiered, so cleanup.policy must be delete or empty'
@@ -60,7 +60,7 @@ function localProblem(config: TopicConfigs, unit: 'ms' | 'bytes'): string | unde
   return `${names}: local retention must not exceed total retention; set the local retention to -2 to make them equal`
 }
 
-/** Undefined: tiering may end with these configs. */
+/** Returns an error message if tiered storage cannot be disabled with these configs. */
 export function untieredProblem(config: TopicConfigs): string | undefined {
   if (config['remote.log.delete.on.disable']) return undefined
   return (

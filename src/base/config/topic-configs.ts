@@ -1,5 +1,5 @@
-// The topic configs: Kafka's names and defaults (org.apache.kafka.common.config.TopicConfig and its ServerTopicConfigSynonyms),
-// and our own under `chronik.`. Where a value would change nothing here, it is refused with the reason.
+// The topic configs: Kafka's names and defaults (org.apache.kafka.common.config.TopicConfig and ServerTopicConfigSynonyms), and
+// Chronik's own under `chronik.`. A value that would have no effect is rejected with the reason.
 
 import {
   booleanConfig,
@@ -84,7 +84,7 @@ export const topicConfigs = {
       'deletion is durable.',
     refuse: (delayMs) => (delayMs <= 60_000 ? undefined : 'files of deleted segments are removed immediately'),
   }),
-  // Whatever the two allow, no record waits: they bound the loss, and nothing is lost.
+  // Any value of the two flush configs is satisfied: they bound data loss, and every acknowledged record is fsynced.
   'flush.messages': longConfig({
     default: LONG_MAX,
     min: 1,
@@ -298,12 +298,12 @@ export const topicConfigs = {
 export type TopicConfigs = ConfigValues<typeof topicConfigs>
 export type TopicConfigName = keyof typeof topicConfigs
 
-/** A restore fills the topic, and nobody else writes to it. */
+/** True while a restore is writing to the topic, which blocks all other writers. */
 export const isRestoring = (config: Pick<TopicConfigs, 'chronik.restoring'>): boolean => config['chronik.restoring']
 
 /**
- * How many replicas have to be in sync for acks=all. As in Kafka, more than there are is asked of nobody: a topic with one replica takes
- * writes also where its configs were made for three.
+ * The minimum ISR size for acks=all. As in Kafka, it is capped at the replication factor, so a single-replica topic accepts writes
+ * even if its configs were written for three replicas.
  */
 export function minInSyncOf(config: Pick<TopicConfigs, 'min.insync.replicas'>, replicas: number): number {
   return Math.min(config['min.insync.replicas'], replicas)

@@ -10,8 +10,8 @@ import { definitionOf } from './validate.ts'
 const VALUE_LENGTH_MAX = 255
 
 /**
- * Undefined when the change is valid. `changed`: the configs that get a new value. `after`: all that the group would have, null for a
- * deleted one. A value that was valid when it was set is not checked again.
+ * Returns an error message if the change is invalid. `changed` holds the configs that get a new value; `after` holds all of the
+ * group's configs after the change, with null for a deleted one. A value that was valid when it was set is not checked again.
  */
 export function validateGroupConfigs(
   changed: readonly (readonly [name: string, text: string])[],

@@ -1,4 +1,4 @@
-// Checks of whole sets of configs, as they come with CreateTopics, AlterConfigs, flags or a file.
+// Validates sets of configs from CreateTopics, AlterConfigs, flags or a config file.
 
 import { allBrokerConfigs } from './broker-configs.ts'
 import type { AnyConfigDefinition, ConfigTable } from './definition.ts'
@@ -9,7 +9,7 @@ import { objectStoreProblem } from './object-store-configs.ts'
 import { compareLongs, parseConfig } from './parse.ts'
 import { topicConfigs } from './topic-configs.ts'
 
-/** Undefined when every entry is a known topic config with a valid, honoured value; otherwise what is wrong. */
+/** Returns an error message unless every entry is a known topic config with a valid, supported value. */
 export function validateTopicConfigs(
   texts: Iterable<readonly [name: string, text: string | null]>,
   options?: { readonly honoured: boolean },
@@ -18,7 +18,10 @@ export function validateTopicConfigs(
   return validate((name) => definitionOf(topicConfigs, name), 'topic', all, options) ?? lagProblem(new Map(all))
 }
 
-/** As Kafka's LogConfig; `texts`: all that the topic would have. */
+/**
+ * Checks that the minimum compaction lag does not exceed the maximum, as Kafka's LogConfig does. `texts` are all of the topic's
+ * overrides.
+ */
 export function lagProblem(texts: ReadonlyMap<string, string | null>): string | undefined {
   const value = (name: 'min.compaction.lag.ms' | 'max.compaction.lag.ms'): string =>
     texts.get(name) ?? topicConfigs[name].defaultText
@@ -27,7 +30,10 @@ export function lagProblem(texts: ReadonlyMap<string, string | null>): string | 
   return `min.compaction.lag.ms (${min}) is greater than max.compaction.lag.ms (${max})`
 }
 
-/** As validateTopicConfigs, for broker configs. `inherited`: the values of those that `texts` lacks; at startup, the defaults. */
+/**
+ * Like `validateTopicConfigs`, for broker configs. `inherited` gives the values of configs missing from `texts`; at startup the
+ * defaults apply.
+ */
 export function validateBrokerConfigs(
   texts: Iterable<readonly [name: string, text: string | null]>,
   inherited?: Readonly<Record<GroupDefaultName, number>>,
@@ -41,7 +47,7 @@ export function validateBrokerConfigs(
   )
 }
 
-/** Undefined when the config may be changed while the broker runs; `forAll`: for all brokers at once. */
+/** Returns an error message if the config cannot be updated dynamically. `forAll` is true for a cluster-wide update. */
 export function refuseDynamicBrokerConfig(name: string, forAll: boolean): string | undefined {
   const definition = definitionOf(allBrokerConfigs, name)
   if (definition === undefined && startConfigDefinition(name) === undefined) {
@@ -57,7 +63,7 @@ export function refuseDynamicBrokerConfig(name: string, forAll: boolean): string
   return undefined
 }
 
-/** The definition of that name, never something inherited from the object prototype. */
+/** Looks up a config definition, ignoring properties inherited from the object prototype. */
 export function definitionOf(table: ConfigTable, name: string): AnyConfigDefinition | undefined {
   return Object.hasOwn(table, name) ? table[name] : undefined
 }

@@ -1,27 +1,27 @@
-// The bounds of a histogram's buckets. They are finer than what a scrape is told, so that quantiles read in the program (of
-// the last seconds, for the console) are true to a quarter; a scrape gets round bounds, few enough for a series of each.
+// Histogram bucket bounds. The internal buckets are fine enough that in-process quantiles (of the last few seconds, for the console)
+// are accurate to about 25%. Prometheus scrapes get only a subset of round bounds, which keeps the number of series small.
 
 import { assert } from '../assert.ts'
 
 export interface Buckets {
-  /** Upper bounds, ascending; what lies above the last is counted without one. */
+  /** The upper bounds, ascending. Larger values go to an overflow bucket. */
   readonly bounds: Float64Array
-  /** Indices of the bounds that a scrape is told. */
+  /** The indices of the bounds that are exposed to Prometheus. */
   readonly shown: readonly number[]
 }
 
-/** Ten to a decade (the preferred numbers R10), so that 1, 2.5 and 5 are among them. */
+/** Ten steps per decade (the Renard series R10), which include 1, 2.5 and 5. */
 const STEPS = [1, 1.25, 1.6, 2, 2.5, 3.15, 4, 5, 6.3, 8]
 const SHOWN_STEPS: ReadonlySet<number> = new Set([1, 2.5, 5])
 
-/** Of 10^from … 10^to, both exponents of ten. */
+/** Builds buckets from 10^from to 10^to. */
 function decades({ from, to }: { readonly from: number; readonly to: number }): Buckets {
   const bounds: number[] = []
   const shown: number[] = []
   for (let exponent = from; exponent < to; exponent++) {
     for (const step of STEPS) {
       if (SHOWN_STEPS.has(step)) shown.push(bounds.length)
-      // By way of text, so that 2.5e-3 is the number that is written 0.0025.
+      // Parse the bound from text to avoid rounding errors, so that 2.5e-3 prints as 0.0025.
       bounds.push(Number(`${step}e${exponent}`))
     }
   }
@@ -30,7 +30,7 @@ function decades({ from, to }: { readonly from: number; readonly to: number }): 
   return { bounds: Float64Array.from(bounds), shown }
 }
 
-/** Powers of two from 2^from to 2^to, every other one of them shown. */
+/** Builds buckets at the powers of two from 2^from to 2^to. Every second bound is exposed to Prometheus. */
 function powersOfTwo({ from, to }: { readonly from: number; readonly to: number }): Buckets {
   const bounds = Float64Array.from({ length: to - from + 1 }, (_, i) => 2 ** (from + i))
   return { bounds, shown: [...bounds.keys()].filter((i) => i % 2 === 0) }
@@ -41,7 +41,7 @@ export const SECONDS: Buckets = decades({ from: -5, to: 2 })
 /** From 256 bytes to 64 MiB. */
 export const BYTES: Buckets = powersOfTwo({ from: 8, to: 26 })
 
-/** The first bucket whose bound is not below `value`; `bounds.length` above them all. */
+/** Returns the index of the first bucket whose bound is at least `value`, or `bounds.length` for the overflow bucket. */
 export function bucketOf({ bounds }: Buckets, value: number): number {
   let low = 0
   let high = bounds.length

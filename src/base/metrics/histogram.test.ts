@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { bucketOf, BYTES, SECONDS } from './buckets.ts'
 import { Histogram } from './histogram.ts'
 
-test('bounds ascend, and what a scrape is told is round', () => {
+test('bucket bounds ascend, and the exposed bounds are round numbers', () => {
   for (const { bounds, shown } of [SECONDS, BYTES]) {
     assert.ok(bounds.every((bound, i) => i === 0 || bound > bounds[i - 1]!))
     assert.equal(shown.at(-1), bounds.length - 1)
@@ -24,7 +24,7 @@ test('a value lies in the first bucket whose bound is not below it', () => {
   assert.equal(SECONDS.bounds[bucketOf(SECONDS, 0.25)], 0.25)
 })
 
-test('two copies give what came between them', () => {
+test('the difference of two snapshots gives the observations between them', () => {
   const histogram = new Histogram(SECONDS)
   histogram.observe(5)
   const before = histogram.snapshot()

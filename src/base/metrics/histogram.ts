@@ -1,11 +1,11 @@
-// A histogram of durations or sizes: an observation is a search among some seventy bounds and two additions, without
-// allocation. What it holds can be copied at any time, and two copies give the observations between them.
+// A histogram of durations or sizes. An observation costs a binary search over about 70 bounds and two additions, without allocation.
+// Subtracting two snapshots gives the observations between them.
 
 import { bucketOf, type Buckets, sameBuckets } from './buckets.ts'
 
 export class Histogram {
   readonly #buckets: Buckets
-  /** By bucket, the last for what is above all bounds. */
+  /** The count of each bucket. The last entry is the overflow bucket. */
   readonly #counts: Float64Array
   #sum = 0
 
@@ -24,7 +24,7 @@ export class Histogram {
   }
 }
 
-/** What a histogram held at one moment, or took between two. */
+/** A snapshot of a histogram, or the difference between two snapshots. */
 export class Observations {
   readonly buckets: Buckets
   readonly counts: Float64Array
@@ -40,7 +40,7 @@ export class Observations {
     return this.counts.reduce((sum, count) => sum + count, 0)
   }
 
-  /** Those that came after `earlier`, a copy of the same histogram. */
+  /** Returns the observations made after `earlier`, a snapshot of the same histogram. */
   since(earlier: Observations): Observations {
     return this.#with(earlier, -1)
   }
@@ -56,8 +56,8 @@ export class Observations {
   }
 
   /**
-   * The value that a share of the observations does not exceed: `quantile(0.99)`, and of all `quantile(1)`. Told is the bound
-   * of its bucket, so at most a quarter too much; infinite above all bounds, undefined without observations.
+   * Returns a quantile, e.g. `quantile(0.99)` for p99 or `quantile(1)` for the maximum. The result is the upper bound of the bucket,
+   * so it is up to about 25% too high. It is Infinity for the overflow bucket and undefined if there are no observations.
    */
   quantile(share: number): number | undefined {
     const { count } = this

@@ -6,7 +6,7 @@ import { textFormat } from './text-format.ts'
 
 const page = (metrics: Metrics): string => [...textFormat(metrics, 1)].join('')
 
-test('a page names help and type once, and escapes what would end a text', () => {
+test('the exposition has one HELP and TYPE line per metric, and escapes special characters', () => {
   const metrics = new Metrics()
   const asked = metrics.counters({ name: 'test_asked_total', help: 'Back\\slash and\nline', labels: ['who', 'what'] })
   asked.of('a "b"\\\n', 'x').add()
@@ -27,7 +27,7 @@ test_depth -Inf
   )
 })
 
-test('buckets of a histogram are cumulative, and the last has them all', () => {
+test('histogram buckets are cumulative, and the last one counts all observations', () => {
   const metrics = new Metrics()
   const took = metrics.histogram({ name: 'test_took_seconds', help: 'Took' }, SECONDS)
   for (const seconds of [0.000_001, 0.002, 0.002_1, 0.01, 200]) took.observe(seconds)
@@ -46,7 +46,7 @@ test('buckets of a histogram are cumulative, and the last has them all', () => {
   assert.equal(lines.filter((line) => line.startsWith('test_took_seconds_sum 200.0')).length, 1)
 })
 
-test('what was never observed under some labels has no lines', () => {
+test('a label combination without observations produces no lines', () => {
   const metrics = new Metrics()
   const took = metrics.histograms({ name: 'test_seconds', help: 'Took', labels: ['who'] }, SECONDS)
   took.of('a')
@@ -73,7 +73,7 @@ test('values can be read in code, over all series or some', () => {
   assert.throws(() => metrics.sum('test_asked_total', { why: 'b' }), /no label/)
 })
 
-test('names that break the conventions are refused where they are declared', () => {
+test('a metric name that breaks the conventions is rejected on declaration', () => {
   const metrics = new Metrics()
   const declare = (name: string, type: 'counter' | 'gauge' = 'gauge', labels: string[] = []) =>
     metrics.readEach(type, { name, help: 'Help', labels }, () => [])

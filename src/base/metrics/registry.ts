@@ -1,6 +1,5 @@
-// The metrics of one node. Whoever does something counts it here (counters, histograms); what merely is (offsets, sizes,
-// states) stays with its owner and is read when somebody asks. Names follow Prometheus' conventions, which are checked
-// where a metric is declared.
+// The metrics registry of one node. Events are recorded here in counters and histograms. State (offsets, sizes) stays with its owner
+// and is read through a callback at scrape time. Names follow the Prometheus conventions, which are checked on declaration.
 //
 //   const refused = metrics.counter({ name: 'chronik_…_total', help: '…' })         refused.add()
 //   const byApi = metrics.histograms({ …, labels: ['api'] }, SECONDS)                 byApi.of('Fetch').observe(0.002)
@@ -17,19 +16,19 @@ export interface Definition {
 }
 
 export interface LabelledDefinition extends Definition {
-  /** What their values can be must have a bound: topics, groups and nodes that exist, names from a table. */
+  /** The label names. Their cardinality must be bounded: existing topics, groups and nodes, or names from a fixed table. */
   readonly labels: readonly string[]
 }
 
 export type MetricType = 'counter' | 'gauge' | 'histogram'
 
-/** All series of one name. */
+/** A metric family: all series with the same metric name. */
 export interface Family extends LabelledDefinition {
   readonly type: MetricType
   readonly series: () => Iterable<Series | Pause>
 }
 
-/** Yielded by who has a lot to look at and nothing to tell yet: the caller may pause here, as it may between two series. */
+/** Yielded instead of a series during a long scan, so that the caller can yield to the event loop, as it can between two series. */
 export type Pause = undefined
 
 export interface Series {
@@ -50,7 +49,7 @@ export class Counter {
   }
 }
 
-/** Instruments by the values of their labels; whoever counts often keeps the one it needs. */
+/** One counter or histogram per combination of label values. Hot paths should cache the instrument instead of looking it up each time. */
 export class Labelled<Instrument> {
   readonly #make: () => Instrument
   readonly #byLabels = new Map<string, { labels: readonly string[]; instrument: Instrument }>()
@@ -59,7 +58,7 @@ export class Labelled<Instrument> {
     this.#make = make
   }
 
-  /** The one of these values, in the order of the definition's labels; made on first use. */
+  /** Returns the instrument for these label values, in the order of the definition's labels. Creates it on first use. */
   of(...labels: readonly string[]): Instrument {
     const key = labels.length === 1 ? labels[0]! : JSON.stringify(labels)
     let found = this.#byLabels.get(key)
@@ -84,19 +83,19 @@ export class Metrics {
   readonly #refreshes: (() => Promise<void>)[] = []
 
   /**
-   * For values that take a while to find out: called by `refresh`. It must settle soon, whatever the disk or another node
-   * does, and not reject.
+   * Registers a callback that `refresh` runs, for values that are slow to obtain. It must settle promptly even if the disk or another
+   * node hangs, and must not reject.
    */
   beforeReading(refresh: () => Promise<void>): void {
     this.#refreshes.push(refresh)
   }
 
-  /** Before all of them are read; without it, some may be old or missing. */
+  /** Runs the refresh callbacks. Call it before a scrape; otherwise some values may be stale or missing. */
   async refresh(): Promise<void> {
     await Promise.all(this.#refreshes.map((refresh) => refresh()))
   }
 
-  /** By name. */
+  /** Returns all metric families, sorted by name. */
   families(): readonly Family[] {
     return [...this.#families.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
   }
@@ -135,7 +134,7 @@ export class Metrics {
     return histograms
   }
 
-  /** A value that somebody else keeps; no series while it is undefined. */
+  /** Registers a metric whose value is read from a callback. It has no series while the callback returns undefined. */
   read(type: 'counter' | 'gauge', definition: Definition, value: () => number | undefined): void {
     this.readEach(type, { ...definition, labels: NONE }, function* () {
       const now = value()
@@ -151,7 +150,7 @@ export class Metrics {
     this.#declare({ ...definition, type, series })
   }
 
-  /** The sum over the series of a counter or gauge, or over those with these labels. */
+  /** Sums the series of a counter or gauge that match the labels in `where`. */
   sum(name: string, where: Readonly<Record<string, string>> = {}): number {
     let sum = 0
     for (const { value } of this.#find(name, where)) {
@@ -161,7 +160,7 @@ export class Metrics {
     return sum
   }
 
-  /** What a histogram has observed so far, over all its series or those with these labels; undefined where there are none. */
+  /** Merges the series of a histogram that match the labels in `where`. Returns undefined if none matches. */
   observations(name: string, where: Readonly<Record<string, string>> = {}): Observations | undefined {
     let all: Observations | undefined
     for (const { value } of this.#find(name, where)) {
@@ -171,7 +170,7 @@ export class Metrics {
     return all
   }
 
-  /** Of one metric, for who reads them in several turns of the event loop. */
+  /** Iterates over the series of one metric, for callers that spread the read over several turns of the event loop. */
   series(name: string): Iterable<Series | Pause> {
     return this.#family(name).series()
   }

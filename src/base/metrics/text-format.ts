@@ -1,5 +1,5 @@
-// Prometheus' text format, version 0.0.4 (prometheus.io/docs/instrumenting/exposition_formats). Written piece by piece, so that
-// whoever sends them decides how much of it happens at a time.
+// Renders metrics in the Prometheus text format, version 0.0.4 (prometheus.io/docs/instrumenting/exposition_formats). The output is
+// generated in chunks, so that the caller controls how much work is done at a time.
 
 import type { Observations } from './histogram.ts'
 import type { Family, Metrics } from './registry.ts'
@@ -8,10 +8,10 @@ export const TEXT_FORMAT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
 const PAUSE = ''
 
-/** A series is left out unless this is true of each of its labels. */
+/** A series is included only if the filter returns true for all of its labels. */
 export type SeriesFilter = (label: string, value: string) => boolean
 
-/** Pieces of whole lines and not much more than `characters`; all together are the page; some may be empty. */
+/** Yields the metrics page in chunks of whole lines, each at most slightly longer than `characters`. Some chunks may be empty. */
 export function* textFormat(metrics: Metrics, characters: number, shows?: SeriesFilter): Iterable<string> {
   let piece = ''
   for (const family of metrics.families()) {
@@ -26,8 +26,8 @@ export function* textFormat(metrics: Metrics, characters: number, shows?: Series
 }
 
 /**
- * The header, then the lines of each series, and an empty text where the owner allows a pause. A family without series is left out.
- * `extra`: rendered labels that every series gets.
+ * Yields a family's header and the lines of each series, plus an empty string wherever the caller may pause. A family without series
+ * is omitted. `extra` holds rendered labels to add to every series.
  */
 export function* familyLines(
   family: Family,
@@ -42,7 +42,7 @@ export function* familyLines(
       continue
     }
     const { labels, value } = series
-    // Most APIs are never used, and a histogram has many lines.
+    // Skip empty labelled histograms, because most APIs are never used and each histogram takes many lines.
     if (labels.length > 0 && typeof value !== 'number' && value.count === 0) continue
     if (shows !== undefined && !labels.every((label, i) => shows(family.labels[i]!, label))) continue
     if (!begun) yield `# HELP ${name} ${escapeHelp(help)}\n# TYPE ${name} ${type}\n`
@@ -56,7 +56,7 @@ export function* familyLines(
   }
 }
 
-/** Applies a filter to a line that is rendered already. */
+/** Applies a series filter to an already rendered line. */
 export function isShown(line: string, shows: SeriesFilter): boolean {
   return [...line.matchAll(/[{,](\w+)="((?:[^"\\]|\\.)*)"/g)].every(([, label = '', escaped = '']) => {
     const value = escaped.replaceAll(/\\(.)/g, (_, one: string) => (one === 'n' ? '\n' : one))

@@ -1,4 +1,4 @@
-// The handlers of `chronik link`. A link may write anything that was in a log, so it needs an ACL on the whole cluster.
+// The handlers of `chronik link`. A link can write anything that a log can contain, so it needs a cluster-level ACL.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { alterLinksApi, commitLinkedOffsets, describeLinksApi, writeLinked } from '../../protocol/messages/link.ts'

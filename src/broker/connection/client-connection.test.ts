@@ -1,4 +1,4 @@
-// What a connection does with peers that are hostile, slow or many.
+// How a connection handles hostile, slow or numerous clients.
 
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
@@ -26,7 +26,7 @@ function framed(body: Uint8Array): Uint8Array {
   return Buffer.concat([size, body])
 }
 
-/** The first 100 KB of a Produce request with so many bytes of records, and the size of its frame. */
+/** The first 100 KB of a Produce request with `recordBytes` of records, and the size of its frame. */
 function beginningOf(recordBytes: number): { start: Buffer; bytes: number } {
   const body = produceRequest('topic', new Uint8Array(recordBytes))
   const chunks = encodeRequest(APIS.Produce, 9, { correlationId: 1, clientId: 'c' }, body)
@@ -34,7 +34,7 @@ function beginningOf(recordBytes: number): { start: Buffer; bytes: number } {
   return { start, bytes: start.readInt32BE(0) }
 }
 
-test('malformed bytes close their connection with one line, and no other', async (t) => {
+test('malformed bytes close only their own connection, and log one line', async (t) => {
   const rig = await rigFor(t)
   const good = await rig.connect()
   await rig.createTopic('topic')
@@ -70,7 +70,7 @@ test('malformed bytes close their connection with one line, and no other', async
   assert.equal((await produce(good, 'topic', batchOf(['a']))).errorCode, 0)
 })
 
-test('what would be refused is refused before it has come', async (t) => {
+test('a request that would be rejected is rejected before it has fully arrived', async (t) => {
   const rig = await rigFor(t)
   const head = (announced: number, apiKey: number, version: number): Buffer => {
     const bytes = Buffer.alloc(8)
@@ -103,7 +103,7 @@ test('what would be refused is refused before it has come', async (t) => {
   assert.equal(await Promise.race([closed, pause(50).then(() => 'open')]), 'open')
 })
 
-test('a large frame is counted only where it begins as a request', async (t) => {
+test('a large frame is charged to the budget only if it begins like a valid request', async (t) => {
   const rig = await rigFor(t)
   const { start, bytes } = beginningOf(500_000)
   const honest = await rig.connect()
@@ -121,7 +121,7 @@ test('a large frame is counted only where it begins as a request', async (t) => 
   assert.equal(rig.broker.stats().requestBytes, bytes)
 })
 
-test('who has sent a large request is believed that the next one is one, until it is whole', async (t) => {
+test("after one valid large request, a client's next one is not examined until it is complete", async (t) => {
   const rig = await rigFor(t)
   await rig.createTopic('topic')
   const client = await rig.connect()
@@ -135,7 +135,7 @@ test('who has sent a large request is believed that the next one is one, until i
   assert.equal(rig.broker.stats().requestBytes, 0)
 })
 
-test('what was asked before the malformed bytes is not answered after them', async (t) => {
+test('requests sent before malformed bytes get no response after them', async (t) => {
   const rig = await rigFor(t)
   await rig.createTopic('topic')
   const log = rig.host.get(rig.broker.partitions.get('topic', 0)!.log.id)!
@@ -148,7 +148,7 @@ test('what was asked before the malformed bytes is not answered after them', asy
   assert.equal(rig.broker.stats().requestBytes, 0)
 })
 
-test('bytes of requests in work are bounded: the sender waits, and nothing is lost', async (t) => {
+test('in-flight request bytes are bounded: the sender waits, and nothing is lost', async (t) => {
   const rig = await rigFor(t, { configs: { 'chronik.inflight.bytes.max': '100000' } })
   await rig.createTopic('topic')
   const log = rig.host.get(rig.broker.partitions.get('topic', 0)!.log.id)!
@@ -186,7 +186,7 @@ test('requests in flight are bounded per connection', async (t) => {
   )
 })
 
-test('a peer that does not read is not read from', async (t) => {
+test('the broker stops reading from a client that does not read its responses', async (t) => {
   const rig = await rigFor(t)
   await rig.createTopic('topic')
   const client = await rig.connect()
@@ -201,7 +201,7 @@ test('a peer that does not read is not read from', async (t) => {
   client.pause()
   const answers = Array.from({ length: 60 }, () => client.send(APIS.Fetch, 11, fetchRequest('topic', 0)))
   await pause(100)
-  // Some answers fit the buffers of the two kernels, which take a few MB.
+  // Some responses fit in the two socket buffers, which hold a few MB.
   assert.ok(reads < 20, `${reads} of 60 requests were worked on`)
   client.resume()
   for (const { responses } of await Promise.all(answers)) {
@@ -210,7 +210,7 @@ test('a peer that does not read is not read from', async (t) => {
   assert.equal(reads, 60)
 })
 
-test('memory that records lie in is given back once they have left, and not before', async (t) => {
+test('record buffers are released once they have been sent, and not before', async (t) => {
   const rig = await rigFor(t)
   await rig.createTopic('topic')
   const client = await rig.connect()
@@ -257,7 +257,7 @@ test('connections are bounded, and idle ones are closed', async (t) => {
   while (rig.broker.stats().connections > 0) await turn()
 })
 
-test('connections of one address are bounded', async (t) => {
+test('connections per IP address are limited', async (t) => {
   const rig = await rigFor(t, { configs: { 'max.connections.per.ip': '1' } })
   const first = await rig.connect()
   assert.equal((await versions(first)).errorCode, 0)
@@ -266,7 +266,7 @@ test('connections of one address are bounded', async (t) => {
   assert.equal((await versions(first)).errorCode, 0)
 })
 
-test('the bounds on connections may change while the node runs', async (t) => {
+test('connection limits can change at runtime', async (t) => {
   const rig = await rigFor(t)
   const first = await rig.connect()
   const allow = async (name: string, value: string) => {
@@ -288,7 +288,7 @@ test('the bounds on connections may change while the node runs', async (t) => {
   }
 })
 
-test('a connection with a request in work is not idle', async (t) => {
+test('a connection with an in-flight request is not idle', async (t) => {
   const rig = await rigFor(t, { configs: { 'connections.max.idle.ms': '60' } })
   await rig.createTopic('topic')
   const client = await rig.connect()
@@ -316,7 +316,7 @@ test('half a frame costs little, and its other half completes it', async (t) => 
   assert.equal(rig.broker.partitions.get('topic', 0)!.log.logEnd.offset, 5)
 })
 
-test('a request that fails unexpectedly is told and logged, and the connection goes on', async (t) => {
+test('an unexpected failure is returned and logged, and the connection stays open', async (t) => {
   const rig = await rigFor(t, { groups: { heartbeat: () => Promise.reject(new TypeError('a bug')) } })
   const client = await rig.connect()
   const beat = { groupId: 'g', generationId: 1, memberId: 'm' }
@@ -327,7 +327,7 @@ test('a request that fails unexpectedly is told and logged, and the connection g
   assert.match(String(line?.fields.error), /TypeError: a bug\n +at /)
 })
 
-test('large requests are counted while they arrive, and wait for each other', async (t) => {
+test('large requests are charged to the budget while they arrive, and wait for each other', async (t) => {
   const rig = await rigFor(t, { configs: { 'chronik.inflight.bytes.max': '1000000' } })
   await rig.createTopic('topic')
   const header = { correlationId: 1, clientId: 'large' }
@@ -335,7 +335,7 @@ test('large requests are counted while they arrive, and wait for each other', as
   const frame = Buffer.concat(encodeRequest(APIS.Produce, 9, header, request))
   const clients = await Promise.all(Array.from({ length: 6 }, () => rig.connect()))
   for (const client of clients) client.write(frame.subarray(0, 300_000))
-  // Two are let in; the second crosses the bound.
+  // Two are admitted; the second crosses the limit.
   const two = 2 * (frame.length - 4)
   while (rig.broker.stats().requestBytes < two) await pause(1)
   await pause(30)
@@ -349,7 +349,7 @@ test('large requests are counted while they arrive, and wait for each other', as
   assert.equal(rig.broker.partitions.get('topic', 0)!.log.logEnd.offset, 6)
 })
 
-test('who holds room with a large request that never comes gives it up when it closes', async (t) => {
+test('the reservation of an incomplete large request is released when its connection closes', async (t) => {
   const rig = await rigFor(t, { configs: { 'chronik.inflight.bytes.max': '1000000' } })
   await rig.createTopic('topic')
   const holder = await rig.connect()
@@ -367,7 +367,7 @@ test('who holds room with a large request that never comes gives it up when it c
   assert.equal(rig.broker.stats().requestBytes, 0)
 })
 
-test('huge requests share a part of the room, however slowly they come; common ones find room beside them', async (t) => {
+test('huge requests share a part of the budget, so ordinary ones fit however slowly the huge ones arrive', async (t) => {
   const rig = await rigFor(t)
   await rig.createTopic('topic')
   const { start, bytes } = beginningOf(90_000_000)
@@ -398,7 +398,7 @@ test('a request of nearly a hundred megabytes is served where the topic allows i
   assert.equal(rig.broker.stats().requestBytes, 0)
 })
 
-test('closing the broker answers what is in work, and ends long polls with what there is', async (t) => {
+test('closing the broker completes in-flight requests, and long polls return the data they have', async (t) => {
   const rig = await rigFor(t)
   await rig.createTopic('topic')
   const log = rig.host.get(rig.broker.partitions.get('topic', 0)!.log.id)!

@@ -35,11 +35,11 @@ export class ClientConnection {
   readonly #misrouted = new MisroutedClient()
   /** Throttles a client that has exceeded its quota. */
   readonly #mute: Mute | undefined
-  /** `closing`: what was written is being sent, and nothing else happens. */
+  /** `closing`: buffered responses are being flushed, and nothing else happens. */
   #state: 'open' | 'closing' | 'closed' = 'open'
   /** `finishing`: it closes once the in-flight requests have completed. */
   #intake: 'stopped' | 'serving' | 'finishing' = 'stopped'
-  /** The request that the next one waits for. */
+  /** The request that must be accepted before the next one can start. */
   #unaccepted: InFlight | undefined
   #isPumping = false
   /** Set while the socket is closed and acks=0 requests are still queued. */
@@ -90,7 +90,7 @@ export class ClientConnection {
     })
   }
 
-  /** Monotonic; undefined while a request is in flight or the client is throttled. */
+  /** Monotonic time of the last activity; undefined while a request is in flight or the client is throttled. */
   get idleSinceMs(): number | undefined {
     return this.#responses.isEmpty && !this.#isMuted ? this.#lastActiveMs : undefined
   }
@@ -106,7 +106,7 @@ export class ClientConnection {
     this.#pump()
   }
 
-  /** Sends what was written, then closes. In-flight requests get no response. */
+  /** Flushes buffered responses, then closes. In-flight requests get no response. */
   close(): void {
     if (!this.#isOpen) return
     if (this.#releaseBacklog !== undefined) return this.#end()
@@ -125,13 +125,13 @@ export class ClientConnection {
     return this.#state === 'open'
   }
 
-  /** A backlog is charged to the quotas, but does not wait for them: the client's next connection does. */
+  /** A closed connection's backlog counts against quotas but is not throttled; the client's next connection is. */
   get #isMuted(): boolean {
     return this.#mute?.isOn === true && this.#releaseBacklog === undefined
   }
 
   get #hasCapacity(): boolean {
-    // A throttled client must not keep its reservation from the others.
+    // A throttled client may still finish a request that holds a reservation, so that it does not block other clients.
     if (this.#isMuted && !this.#requests.hasReservation) return false
     return this.#isOpen && this.#intake === 'serving' && this.#responses.hasCapacity
   }
@@ -216,7 +216,7 @@ export class ClientConnection {
     this.#pump()
   }
 
-  /** For a request that is malformed or not supported. */
+  /** Closes the connection after a malformed or unsupported request. */
   #rejectClient(error: unknown): void {
     if (this.#state === 'closed') return
     if (!(error instanceof ProtocolError)) throw error

@@ -1,4 +1,4 @@
-// One named listener: accepts clients within the bounds on connections, and closes those that stay idle or stall.
+// One named listener: accepts clients within the connection limits, and closes connections that are idle or stalled.
 
 import { assert } from '../../base/assert.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
@@ -16,7 +16,7 @@ import type { ClientQuotas } from '../quotas/client-quotas.ts'
 import type { ConnectionRates } from '../quotas/connection-rates.ts'
 import type { RequestBudgets } from './request-budget.ts'
 
-/** How often idle and stalled connections are looked for, at least. */
+/** The longest interval between checks for idle and stalled connections. */
 const WATCH_MS_MAX = 5_000
 /** How long in-flight requests may take to be answered when the listener closes. */
 const FINISH_MS_MAX = 1_000
@@ -34,7 +34,7 @@ export interface ConnectionCounts {
 
 export interface ClientListenerOptions {
   readonly name: string
-  /** Absent: it is given its connections. */
+  /** Absent: the listener binds no port, and gets its connections through `accept`. */
   readonly bind?: NetAddress
   /** Absent: the listener has no TLS. */
   readonly encryption?: ListenerEncryption | undefined
@@ -49,11 +49,11 @@ export interface ClientListenerOptions {
   readonly quietLog: QuietLog
   /** Shared by the listeners of a node. */
   readonly counts: ConnectionCounts
-  /** Asked for each new connection, since they may change while the node runs. */
+  /** Called for each new connection, because the limits can change at runtime. */
   readonly connectionLimits: () => { readonly connectionsMax: number; readonly connectionsPerHostMax: number }
   /** Absent: no quotas apply. */
   readonly quotas?: ClientQuotas
-  /** Absent: they connect as fast as they like. */
+  /** Absent: the connection creation rate is unlimited. */
   readonly rates?: ConnectionRates
   /** connections.max.idle.ms; negative: never. */
   readonly idleMsMax: number
@@ -88,7 +88,7 @@ export class ClientListener {
     return this.#connections.size
   }
 
-  /** Connections that were too many. */
+  /** Connections refused because of a connection limit. */
   get refused(): number {
     return this.#refused
   }
@@ -103,12 +103,12 @@ export class ClientListener {
     return this.#loginsRefused
   }
 
-  /** How long its connections were not read because a bound was met, all together. */
+  /** Total time for which a memory limit paused reading from this listener's connections. */
   get throttledMs(): number {
     return this.#throttledMs
   }
 
-  /** Takes the port. Connections are accepted from now on, their requests wait for `serve`. */
+  /** Binds the port. Connections are accepted from now on, but their requests wait for `serve`. */
   async bind(): Promise<NetAddress> {
     const { network, bind, encryption } = this.#options
     assert(bind !== undefined, 'it has an address')
@@ -131,21 +131,21 @@ export class ClientListener {
 
   #distrust(client: string, reason: string): void {
     this.#handshakesFailed++
-    // Of a connection that is closed already, the system no longer tells where it came from.
+    // The OS no longer reports the remote address of a closed connection.
     const from = client === '' ? {} : { client }
     const failed = { host: client, listener: this.name, mechanism: 'TLS', reason }
     const message = 'a TLS handshake with a client failed'
     this.#options.quietLog.warn(message, { ...from, ...failedLoginFields(failed) })
   }
 
-  /** Starts with the requests. */
+  /** Starts processing requests. */
   serve(): void {
     this.#serving = true
     for (const connection of this.#connections) connection.serve()
     this.#watch()
   }
 
-  /** Stops accepting, lets the in-flight requests be answered for a moment, and ends the connections. */
+  /** Stops accepting, gives in-flight requests a moment to complete, and closes the connections. */
   async close(): Promise<void> {
     this.#closed = true
     this.#watchTimer?.cancel()
@@ -162,7 +162,7 @@ export class ClientListener {
     for (const connection of this.#connections) connection.close()
   }
 
-  /** Who is at the other end is known. */
+  /** Accepts a connection as `principal`, unless a connection limit is reached. */
   accept(connection: Connection, principal: Principal): void {
     const { counts, connectionLimits, quietLog, rates } = this.#options
     const { connectionsMax, connectionsPerHostMax } = connectionLimits()

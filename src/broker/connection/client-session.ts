@@ -48,7 +48,7 @@ export class ClientSession {
     }
   }
 
-  /** The SASL gate, unless the client never has to authenticate again. */
+  /** The SASL gate while the client may still have to (re-)authenticate; the plain dispatcher otherwise. */
   get dispatcher(): Pick<RequestTaker, 'admit' | 'examine'> {
     return this.#dispatcher
   }
@@ -58,7 +58,7 @@ export class ClientSession {
     return this.#login === undefined || this.#login.isDone
   }
 
-  /** By the monotonic clock; undefined once it is authenticated. */
+  /** Monotonic time at which the client connected; undefined once it has authenticated. */
   get unauthenticatedSinceMs(): number | undefined {
     return this.isAuthenticated ? undefined : this.#origin.connectedAtMs
   }
@@ -68,7 +68,7 @@ export class ClientSession {
     return this.#login?.revoked
   }
 
-  /** As `Dispatcher.start`. */
+  /** See `Dispatcher.start`. */
   dispatch(frame: Uint8Array, arrivedMs: number, respond: (answer: Answer) => void): Started {
     this.#origin.arrivedMs = arrivedMs
     return this.#dispatcher.start(frame, this.#origin, respond)

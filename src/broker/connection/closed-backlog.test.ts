@@ -1,4 +1,4 @@
-// A producer with acks=0 closes its connection while its requests still wait. Real sockets, since what they buffer is the point.
+// A producer with acks=0 closes its connection while its requests are still queued. Uses real sockets, because their buffering matters.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -39,7 +39,7 @@ async function stalled(t: TestContext, options: RigOptions, ca?: Uint8Array) {
   await once(socket, ca === undefined ? 'connect' : 'secureConnect')
   const progress = (): string => `${log.logEnd.offset} records are stored`
   const stored = async (): Promise<number> => {
-    // Time for the end of the connection to arrive; the result must be the same without.
+    // Gives the close time to arrive. The result must not depend on this delay.
     await new Promise((resolve) => setTimeout(resolve, 30))
     // A few at a time, so that requests still wait when the last bytes have been read.
     const isOver = (): boolean => {
@@ -69,7 +69,7 @@ for (const [bound, configs] of Object.entries({
   })
 }
 
-test('the same over TLS', async (t) => {
+test('queued acks=0 requests are stored after a TLS connection closes', async (t) => {
   const authority = new TestAuthority('authority')
   const options = { ...FEW_IN_FLIGHT, tls: { identity: authority.identity('node', ['node']) } }
   const { socket, begun, stored } = await stalled(t, options, authority.certificate)
@@ -78,7 +78,7 @@ test('the same over TLS', async (t) => {
   assert.equal(await stored(), 300)
 })
 
-test('the same where the connection is reset while it is not read', async (t) => {
+test('queued acks=0 requests are stored when a paused connection is reset', async (t) => {
   const { socket, begun, stored } = await stalled(t, FEW_IN_FLIGHT)
   socket.write(frames(50))
   await begun()
@@ -88,7 +88,7 @@ test('the same where the connection is reset while it is not read', async (t) =>
   assert.equal(await stored(), 100)
 })
 
-test('the same where the producer is throttled', async (t) => {
+test('queued acks=0 requests are stored when a throttled producer closes', async (t) => {
   const { rig, socket, begun, stored } = await stalled(t, FEW_IN_FLIGHT)
   const client = await rig.connect()
   const entity = [{ entityType: 'client-id', entityName: HEADER.clientId }]
@@ -101,7 +101,7 @@ test('the same where the producer is throttled', async (t) => {
   assert.ok(rig.metrics.sum('chronik_quota_throttled_seconds_total') > 0)
 })
 
-test('a long poll does not hold them up, and requests that the client will retry are dropped', async (t) => {
+test('a long poll does not block the backlog, and requests that the client will retry are dropped', async (t) => {
   const { socket, begun, stored } = await stalled(t, { configs: { 'queued.max.requests': '1' } })
   const poll = { ...fetchRequest('t', 0), maxWaitMs: 60_000, minBytes: 1_000_000 }
   const fetch = encodeRequest(APIS.Fetch, 12, HEADER, poll)

@@ -29,7 +29,7 @@ export function isUnacknowledgedProduce(frame: Uint8Array): boolean {
 export class ClosedBacklog {
   #bytes = 0
 
-  /** Returns what gives the memory back; undefined: the limit is reached. The frames that cross it are let through. */
+  /** Reserves memory for the frames and returns a release function, or undefined if the limit was already reached. */
   hold(frames: readonly Uint8Array[]): (() => void) | undefined {
     if (this.#bytes >= BACKLOG_BYTES_MAX) return undefined
     const bytes = frames.reduce((sum, frame) => sum + frame.length, CONNECTION_BYTES)

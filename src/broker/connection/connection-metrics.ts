@@ -1,4 +1,4 @@
-// What the listeners tell of their clients.
+// Connection metrics, per listener.
 
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { ClientListener } from './client-listener.ts'

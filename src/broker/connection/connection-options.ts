@@ -1,4 +1,4 @@
-// What a client's connection is given, and its limits.
+// The dependencies and limits of a client connection.
 
 import type { Clock, Timers } from '../../env/env.ts'
 import type { Connection } from '../../env/network.ts'
@@ -27,7 +27,7 @@ export interface ConnectionLimits {
 export interface ClientConnectionOptions {
   readonly connection: Connection
   readonly listener: string
-  /** With `beginLogin`, only until the client has authenticated. */
+  /** If `beginLogin` is set, this applies only until the client has authenticated. */
   readonly principal: Principal
   /** Absent: the listener has no SASL. */
   readonly beginLogin?: BeginLogin | undefined

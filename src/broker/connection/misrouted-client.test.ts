@@ -1,4 +1,4 @@
-// Whom a client is sent to that came to the wrong node (KIP-951).
+// Leader hints for a client that sent its request to the wrong node (KIP-951).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import { APIS } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { batchOf, fetchRequest, produceRequest, rigFor } from '../testing/requests.ts'
 
-test('a client is sent to the leader when this node is not it', async (t) => {
+test('a node that is not the leader redirects the client to the leader', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   const topicId = await rig.createTopic('moved')
@@ -29,7 +29,7 @@ test('a client is sent to the leader when this node is not it', async (t) => {
   assert.equal(fetched.nodeEndpoints[0]?.nodeId, 2)
 })
 
-test('a leader that hands over, and takes nothing new, sends nobody to itself', async (t) => {
+test('a leader that rejects writes during a leadership transfer does not redirect clients to itself', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   await rig.createTopic('moving')
@@ -41,7 +41,7 @@ test('a leader that hands over, and takes nothing new, sends nobody to itself', 
   assert.deepEqual(produced.nodeEndpoints, [])
 })
 
-test('a client that comes again and again to what another node has must connect anew', async (t) => {
+test('a client that keeps sending requests meant for another node is disconnected', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   await rig.createTopic('moved')
@@ -50,12 +50,12 @@ test('a client that comes again and again to what another node has must connect 
   let isOpen = true
   void client.closed.then(() => (isOpen = false))
   const now = t.mock.method(rig.env.clock, 'monotonicMs')
-  // Whole, since sums of fractions are not exact.
+  // Rounded, because sums of fractions are inexact.
   const atMs = Math.ceil(rig.env.clock.monotonicMs())
   for (const [afterMs, remains] of [
     [0, true],
     [1_500, true],
-    // It had found its way in between.
+    // The client had found the right node in between.
     [5_000, true],
     [6_900, true],
     [8_800, true],
@@ -70,7 +70,7 @@ test('a client that comes again and again to what another node has must connect 
   }
 })
 
-test('a consumer that keeps coming to a follower is told to prefer the leader', async (t) => {
+test('a consumer that keeps fetching from a follower gets the leader as its preferred read replica', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   await rig.createTopic('moved')
@@ -83,7 +83,7 @@ test('a consumer that keeps coming to a follower is told to prefer the leader', 
     [1_500, -1],
     [2_499, -1],
     [2_500, 2],
-    // It had found its way in between.
+    // The client had found the right node in between.
     [4_600, -1],
   ] as const) {
     now.mock.mockImplementation(() => atMs + afterMs)

@@ -3,7 +3,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 
-/** By then, a client that refreshes its metadata after a redirect has done so. */
+/** Long enough for a client to have refreshed its metadata after a redirect. */
 const PERSISTENT_MS = 2_500
 const DISCONNECT_MS = 5_000
 /** A client that is not redirected for this long has found the right node. */
@@ -17,7 +17,7 @@ export class MisroutedClient {
   #sinceMs = -Infinity
   #lastMs = -Infinity
 
-  /** True if it has been redirected for so long that metadata alone will not move it. */
+  /** True if the client has been redirected for so long that fresh metadata evidently does not help. */
   isPersistent(nowMs: number): boolean {
     return nowMs - this.#lastMs <= RECOVERED_MS && nowMs - this.#sinceMs >= PERSISTENT_MS
   }

@@ -81,7 +81,7 @@ for (const inFlight of [1, 2]) {
   })
 }
 
-test('nothing is held for a producer that can send no more until a response comes', async () => {
+test('nothing is held for a producer that has reached its in-flight limit', async () => {
   const client = new Client()
   await client.stream(35, 6)
   for (const inFlight of [3, 4]) {
@@ -100,7 +100,7 @@ test('another kind of request, or a large one, ends the wait', async () => {
   }
 })
 
-test('a connection answers held requests in order, whether more follow or not', async (t) => {
+test('held requests get their responses in order, whether or not more follow', async (t) => {
   const rig = await rigFor(t)
   const client = await rig.connect()
   for (const topic of ['a', 'b']) await rig.createTopic(topic)

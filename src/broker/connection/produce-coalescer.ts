@@ -13,10 +13,10 @@ const GROUP_REQUESTS_MAX = 3
 const GROUP_BYTES_MAX = 64 << 10
 /** Requests that follow each other faster are driven by responses, not by `linger.ms`, and holding them would cost throughput. */
 const SPACING_MS_MIN = 1
-/** A group that paid earns one credit. */
+/** Each worthwhile group earns one credit, up to this limit. */
 const CREDIT_MAX = 24
 const LONE_REQUEST_COST = 3
-/** How many keyed requests pass before the next attempt. */
+/** How many keyed produce requests go by before the next attempt to coalesce. */
 const BACKOFF_MIN = 32
 const BACKOFF_MAX = 4096
 
@@ -58,7 +58,7 @@ export class ProduceCoalescer {
     if (this.#requestsUntilAttempt > 0) this.#requestsUntilAttempt--
   }
 
-  /** So many bytes have arrived, and the queue holds the complete requests that have not started. `inFlight` requests have. */
+  /** Called when `bytes` have arrived. `queue` holds the complete requests that have not started; `inFlight` counts the started ones. */
   onData(bytes: number, queue: { readonly queued: readonly Uint8Array[] }, inFlight: number): void {
     const { clock, timers, holdMsMax } = this.#options
     if (!this.#wasKeyed || this.#requestsUntilAttempt > 0 || holdMsMax === 0) return

@@ -1,4 +1,4 @@
-// Who waits for room in the node's budget, and when it is told.
+// When connections that wait for the node's request budget are resumed.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -6,7 +6,7 @@ import { RequestBudget } from './request-budget.ts'
 
 const MIB = 1024 * 1024
 
-test('however many wait, all are resumed, though each is answered at once', () => {
+test('any number of waiters are resumed, even if each request completes synchronously', () => {
   const budget = new RequestBudget({ bytesMax: 100 })
   budget.take(100)
   let answered = 0
@@ -22,7 +22,7 @@ test('however many wait, all are resumed, though each is answered at once', () =
   assert.equal(budget.bytes, 0)
 })
 
-test('one that found no room is resumed again when another gives some back meanwhile', () => {
+test('a waiter that did not fit is resumed again when another releases bytes in the same pass', () => {
   const budget = new RequestBudget({ bytesMax: 10 * MIB })
   budget.take(4 * MIB)
   budget.take(6 * MIB)
@@ -37,7 +37,7 @@ test('one that found no room is resumed again when another gives some back meanw
   assert.ok(admitted)
 })
 
-test('one that was forgotten meanwhile is not resumed', () => {
+test('a waiter that was removed during the pass is not resumed', () => {
   const budget = new RequestBudget({ bytesMax: 1 })
   budget.take(1)
   const gone = (): void => assert.fail('it is gone')

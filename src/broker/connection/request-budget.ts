@@ -27,11 +27,11 @@ export function requestBudgets(bytesMax: number): RequestBudgets {
 export class RequestBudget {
   readonly #bytesMax: number
   #bytes = 0
-  /** Of `#bytes`, those of huge requests. */
+  /** The part of `#bytes` that huge requests hold. */
   #hugeBytes = 0
   readonly #waiting = new Set<() => void>()
   #resuming = false
-  /** Bytes were given back while those who wait were resumed. */
+  /** True if bytes were released while waiters were being resumed. */
   #givenMeanwhile = false
 
   constructor(options: { readonly bytesMax: number }) {
@@ -42,12 +42,12 @@ export class RequestBudget {
     return this.#bytes
   }
 
-  /** A request may start while the bound is not reached; the one that crosses it is let through. */
+  /** True once the limit is reached. The request that crosses the limit is still admitted. */
   get exhausted(): boolean {
     return this.#bytes >= this.#bytesMax
   }
 
-  /** Whether a request of this size may begin to arrive. A huge one may where it is the only one, or its share has room. */
+  /** Whether to start receiving a request of this size. A huge one must be the only huge one, or fit in the huge share. */
   admits(bytes: number): boolean {
     if (this.exhausted) return false
     if (bytes < HUGE_BYTES_MIN || this.#hugeBytes === 0) return true
@@ -59,7 +59,7 @@ export class RequestBudget {
     return this.#hugeBytes >= (this.#bytesMax * HUGE_SHARE) / 2
   }
 
-  /** Each request is taken and given back in one piece, so that its size says which share it is of. */
+  /** Each request must be charged and released in one piece, because its size decides whether it counts as huge. */
   take(bytes: number): void {
     this.#bytes += bytes
     if (bytes >= HUGE_BYTES_MIN) this.#hugeBytes += bytes
@@ -73,8 +73,8 @@ export class RequestBudget {
   }
 
   /**
-   * The longest waiting first. Each takes what it may; one that finds nothing left waits again, behind the others. Thousands may
-   * wait, and a request that is answered at once gives its bytes back from within `resume`: so no call is made from within another.
+   * Resumes waiters in FIFO order; one that finds no budget left queues up again. Reentrant calls only set a flag, because thousands
+   * may wait and a request that completes synchronously releases its bytes from within `resume`.
    */
   #resume(): void {
     this.#givenMeanwhile = true
@@ -85,7 +85,7 @@ export class RequestBudget {
         this.#givenMeanwhile = false
         for (const resume of [...this.#waiting]) {
           if (this.exhausted) break
-          // It may have been forgotten meanwhile.
+          // An earlier callback may have removed this waiter.
           if (this.#waiting.delete(resume)) resume()
         }
       }

@@ -80,7 +80,7 @@ export class RequestQueue {
     return budget
   }
 
-  /** False: a large frame is arriving, and the budget does not admit it now. */
+  /** Reserves budget for a large frame that is arriving, if any. Returns false if the budget does not admit it now. */
   reserveArriving(): boolean {
     const { bufferedBytes, announcedBytes: bytes } = this.#splitter
     if (this.#reservation !== undefined || bufferedBytes < LARGE_BYTES_MIN) return true
@@ -99,7 +99,7 @@ export class RequestQueue {
     if (small.exhausted && next !== undefined && isSmall(next)) small.whenAvailable(resume)
   }
 
-  /** The socket has closed: drops the incomplete frame, and all queued ones but these. */
+  /** After the socket has closed, drops the incomplete frame and all queued frames except `frames`. */
   retain(frames: Uint8Array[]): void {
     this.#frames = frames
     this.#head = 0
@@ -118,7 +118,7 @@ export class RequestQueue {
     const reservation = this.#reservation
     if (reservation?.frame === frame) {
       this.#reservation = undefined
-      // An invalid one closes the connection.
+      // Safe before validation, because an invalid request closes the connection.
       this.#isTrusted = true
       return reservation.budget
     }
@@ -144,7 +144,7 @@ export function isProduce(frame: Uint8Array): boolean {
   return (((frame[0] ?? 0) << 8) | (frame[1] ?? 0)) === PRODUCE_KEY
 }
 
-/** As heartbeats, fetches and offset commits are. */
+/** True for requests such as heartbeats, fetches and offset commits. */
 function isSmall(frame: Uint8Array): boolean {
   return frame.length < LARGE_BYTES_MIN && !isProduce(frame)
 }

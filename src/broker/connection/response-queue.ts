@@ -23,7 +23,7 @@ export class ResponseQueue {
   #socket: Pick<Connection, 'write'> | undefined
   readonly #requests: InFlight[] = []
   #requestBytes = 0
-  /** Of responses that wait for an earlier one. */
+  /** Bytes of responses queued behind an earlier one. */
   #heldBytes = 0
   #needsDrain = false
 

@@ -36,17 +36,17 @@ export class FetchEntry implements ProgressListener {
   // Written by the FetchSet.
   /** Entries are read in ascending order of rank. */
   rank = 0
-  /** True while it is in the set's list of pending entries. */
+  /** True while this entry is in the set's pending list. */
   isPending = false
-  /** A read may give another result than the last one did. */
+  /** True if a new read may give a different result from the last one. */
   hasChanged = false
-  /** The consumer has removed it from the session. Java's consumer usually adds it again with its next request. */
+  /** True if the consumer removed the partition from the session. The Java consumer usually adds it back in its next request. */
   isForgotten = false
 
   // Written by the active fetch.
   /** Undefined between requests, and until the entry is read. */
   answer: FetchAnswer | undefined
-  /** What it contributes to the request's `minBytes`. */
+  /** The bytes that this entry contributes to the request's `minBytes`. */
   readableBytes = 0
 
   readonly #owner: EntryOwner
@@ -76,7 +76,7 @@ export class FetchEntry implements ProgressListener {
     this.lastFetchedEpoch = position.lastFetchedEpoch
   }
 
-  /** Ends the subscription to any other partition. */
+  /** Associates the entry with `partition`, and unsubscribes from the previous one. */
   bind(partition: Partition | undefined): void {
     if (partition === this.#partition) return
     if (this.#subscription !== undefined) this.#partition?.removeListener(this.#subscription)
@@ -118,7 +118,7 @@ export class FetchEntry implements ProgressListener {
     )
   }
 
-  /** An error has the offsets -1, so the consumer also learns when it is over. */
+  /** An error response has offsets of -1, so the partition is sent again once the error clears. */
   markSent(answer: FetchAnswer): void {
     this.#sentHighWatermark = answer.highWatermark
     this.#sentLastStableOffset = answer.lastStableOffset
@@ -130,7 +130,7 @@ export class FetchEntry implements ProgressListener {
   }
 }
 
-/** The consumer must act on it, so the fetch does not wait. */
+/** True for an error, a divergence or a redirect. The consumer must act on these, so the fetch does not wait. */
 export function isUrgent({ error, diverging, preferredReplica }: FetchAnswer): boolean {
   return error !== ErrorCode.NONE || diverging !== undefined || preferredReplica !== undefined
 }

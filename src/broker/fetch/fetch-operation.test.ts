@@ -1,4 +1,4 @@
-// A single fetch: when it has enough, and what happens while it reads from disk.
+// A single fetch: when it has enough data to respond, and what happens while it reads from disk.
 
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
@@ -9,7 +9,7 @@ import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import type { ReadRequest, StoredBytes } from '../../storage/store.ts'
 import { fetchOf } from '../testing/fetch-of.ts'
 
-/** Its reads take until the test lets them go on. */
+/** A log whose reads block until the test releases them. */
 class SlowLog extends ReplicatedLogDouble {
   disk: Promise<void> | undefined
   override read(request: ReadRequest): StoredBytes {
@@ -19,7 +19,7 @@ class SlowLog extends ReplicatedLogDouble {
   }
 }
 
-test('who is held back by a limit has enough: the next batch does not fit, and more would never come', async (t) => {
+test('a fetch that reaches its partition byte limit responds at once, because no more batches would fit', async (t) => {
   const { partition } = fixture()
   const batch = batchOf(['x'.repeat(300)])
   for (let i = 0; i < 10; i++) await produced(partition, batch.slice()).completed
@@ -31,7 +31,7 @@ test('who is held back by a limit has enough: the next batch does not fit, and m
   assert.equal(found[0]!.records?.bytes, 2 * batch.length)
 })
 
-test('a limit over all partitions holds back as well', async (t) => {
+test('a fetch that reaches its total byte limit also responds at once', async (t) => {
   const [one, other] = [fixture().partition, fixture().partition]
   const batch = batchOf(['x'.repeat(300)])
   for (const partition of [one, other]) await produced(partition, batch.slice()).completed
@@ -73,7 +73,7 @@ test('a leadership that is lost while another partition is read from disk ends t
   assert.equal(found?.[0]?.error, ErrorCode.NOT_LEADER_OR_FOLLOWER)
 })
 
-test('a fetch that waits gives back all that it has read, but for its answer', async (t) => {
+test('a waiting fetch releases all buffers that it has read, except those in its response', async (t) => {
   const lent = new Set<object>()
   class LendingLog extends ReplicatedLogDouble {
     override read(request: ReadRequest): StoredBytes {
@@ -112,7 +112,7 @@ test('no partition is read from disk once the response is full, or has its targe
   }
 })
 
-test('after the first records, four disk reads overlap', async (t) => {
+test('after the first records, up to four disk reads run concurrently', async (t) => {
   const { logs, partitions, bytes, reads } = await backlogs(t, 10)
   const disk = Promise.withResolvers<void>()
   logs[1]!.disk = disk.promise
@@ -123,7 +123,7 @@ test('after the first records, four disk reads overlap', async (t) => {
   assert.equal((await running).filter(({ records }) => records?.bytes === bytes).length, 10)
 })
 
-test('a session misses no record that came while it was suspended, or whose response was withheld', async (t) => {
+test('a session misses no record that arrived while it was suspended, or whose response was withheld', async (t) => {
   const { partition } = fixture()
   const { set, begin } = fetchOf(t, [partition], { maxWaitMs: 0 })
   const poll = async (end: 'commit' | 'abort') => {

@@ -33,7 +33,7 @@ export class FetchOperation implements ActiveFetch {
   readonly #limits: FetchLimits
   readonly #source: FetchSource
   readonly #reader: FetchReader
-  /** Since the last probe. */
+  /** Entries that changed since the last probe. */
   #changed: FetchEntry[] = []
   #readableBytes = 0
   /** Set while the fetch waits. */
@@ -63,14 +63,14 @@ export class FetchOperation implements ActiveFetch {
     return this.#afterSlowRead(reading)
   }
 
-  /** The results are being sent. */
+  /** Call when the results are about to be sent. */
   commit(): void {
     this.#state = 'ended'
     this.#set.markSent(this.#limits.readCommitted)
     this.#set.detach()
   }
 
-  /** Nothing is sent, so the entries stay pending for the session's next request. */
+  /** Ends the fetch without a response. The entries stay pending for the session's next request. */
   abort(): void {
     if (this.#state !== 'running') return
     this.#state = 'ended'
@@ -130,7 +130,7 @@ export class FetchOperation implements ActiveFetch {
     this.#set.subscribe()
     for (const entry of this.#set.pending) {
       if (!entry.isCaughtUp(this.#limits.readCommitted)) this.#reader.discard(entry)
-      // It changed while another partition was read from disk.
+      // The entry changed while another partition was read from disk.
       if (entry.hasChanged) this.onChanged(entry)
     }
     return this.#waiting.promise
@@ -168,7 +168,7 @@ export class FetchOperation implements ActiveFetch {
     this.#set.beginRead(entry, partition)
     entry.answer = undefined
     const answer = this.#reader.read(partition, entry, entry.maxBytes, true)
-    // It is not in memory, so it is more than there was. The final read repeats this one, and reports a failure.
+    // The read needs the disk, so there is new data. The final read repeats this one and reports any failure.
     if (answer instanceof Promise) {
       answer.then(release, () => undefined)
       return true
@@ -191,8 +191,9 @@ export class FetchOperation implements ActiveFetch {
   }
 
   /**
-   * What counts towards `minBytes`. A read returns whole batches, and ends at its limit, at the end of a segment or where the tail begins.
-   * If more records follow, it counts as full, because waiting would add nothing. (Kafka fills up with a part of the next batch.)
+   * The bytes that count towards `minBytes`. A read returns whole batches, and stops at its limit, at a segment's end or where the
+   * in-memory tail begins. If more records follow, the read counts as full, because waiting would add nothing. (Kafka fills up with a
+   * partial batch.)
    */
   #countReadable(entry: FetchEntry, answer: FetchAnswer, maxBytes: number): number {
     if (answer.readRemote !== undefined) return 0

@@ -23,15 +23,15 @@ export interface Finder {
 
 /** The partitions as one consumer sees them. */
 export interface FetchSource {
-  /** Undefined: only leaders serve. */
+  /** Undefined if only leaders serve this consumer. */
   readonly selector?: ReplicaSelector | undefined
-  /** Invalidates the set if something has changed that its partitions do not report. */
+  /** Invalidates the set after a change that its partitions do not report. */
   revalidate(): void
-  /** Looks up and authorizes; valid until the caller yields. */
+  /** Returns an object that looks up and authorizes partitions. It is valid until the caller yields. */
   finder(): Finder
 }
 
-/** Undefined: done without waiting. */
+/** Undefined if the step completed synchronously. */
 export type ReadStep = Promise<void> | undefined
 
 export class FetchReader {
@@ -78,19 +78,19 @@ export class FetchReader {
     return selector === undefined ? partition.fetch(request) : selector.fetch(partition, request)
   }
 
-  /** Remote records are kept for the next `readPending`. */
+  /** Drops the entry's result. Remote records are kept for the next `readPending`. */
   discard(entry: FetchEntry): void {
     if (entry.answer !== this.#remote?.answerOf(entry)) release(entry.answer)
     entry.answer = undefined
   }
 
-  /** Reads in flight no longer touch the set, which the session's next request may be using. */
+  /** Stops in-flight reads from touching the set, which the session's next request may be using. */
   cancel(): void {
     this.#isCancelled = true
     for (const entry of this.#set.pending) this.discard(entry)
   }
 
-  /** Continues synchronously until it depends on a disk read. */
+  /** Reads synchronously until it has to wait for a disk read. */
   #readFrom(first: number, budget: ResponseBudget): ReadStep {
     const { pending } = this.#set
     const finder = this.#source.finder()

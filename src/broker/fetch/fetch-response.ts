@@ -23,7 +23,7 @@ const ZSTD_SINCE = 10
 const DIVERGING_EPOCH_SINCE = 12
 /** KIP-951. */
 const CURRENT_LEADER_SINCE = 16
-/** Upper estimates of what is encoded besides records and topic names. */
+/** Upper estimates of the encoded size, excluding records and topic names. */
 const HEADER_BYTES = 32
 const PARTITION_BYTES = 44
 const NONE: readonly never[] = []
@@ -107,12 +107,12 @@ export class FetchResponseBuilder {
     const isRedirect = data.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER
     if (context.version < CURRENT_LEADER_SINCE) {
       if (!isRedirect || !context.isMisrouted()) return data
-      // After leaders have changed back and forth, librdkafka may believe that it was told to read from this follower, which Kafka
-      // would let it do. For five minutes, only another preferred replica takes it away.
+      // After leadership has moved back and forth, librdkafka may treat this follower as its preferred read replica, which Kafka
+      // would allow. It then stays for five minutes unless it is given another preferred replica.
       return { ...data, preferredReadReplica: leaders.findOther(entry).leaderId }
     }
     if (isRedirect) return { ...data, currentLeader: leaders.findOther(entry) }
-    // This node may lead, under another epoch.
+    // This node may still be the leader, in another epoch.
     if (data.errorCode !== ErrorCode.FENCED_LEADER_EPOCH) return data
     return { ...data, currentLeader: leaders.find(entry) }
   }

@@ -8,7 +8,7 @@ import { type FetchConsumer, FetchScope, RESELECT_MS } from './fetch-scope.ts'
 
 const CONSUMER = { principal: ANONYMOUS, clientHost: 'h', listener: 'l', rack: '', readCommitted: false }
 
-test('reads made for another principal, host, listener, rack or isolation level are void', () => {
+test('a change of principal, host, listener, rack or isolation level invalidates earlier reads', () => {
   const clock = new FakeClock()
   const changes: Partial<FetchConsumer>[] = [
     { principal: { type: 'User', name: 'alice' } },

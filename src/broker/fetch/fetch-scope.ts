@@ -17,7 +17,7 @@ export class FetchScope {
   #metadataVersion = 0
   #sinceMs = 0
 
-  /** True if earlier reads are void. */
+  /** Records the current scope. Returns true if that invalidates earlier reads. */
   update(consumer: FetchConsumer, metadataVersion: number, clock: Clock): boolean {
     const before = this.#consumer
     const isSame =

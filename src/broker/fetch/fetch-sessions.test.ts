@@ -67,7 +67,7 @@ function opened(sessions: FetchSessions, indexes: readonly number[] = [0]): numb
 const next = (sessions: FetchSessions, sessionId: number, sessionEpoch: number): FetchContext =>
   begun(sessions, request({ sessionId, sessionEpoch, topics: [] }))
 
-test('without a free slot there is no session, until another is unused for long', async () => {
+test('a full cache creates no session until another one has been idle long enough', async () => {
   const { time, sessions } = sessionsWith(2)
   const first = opened(sessions)
   await time.advance(60_000)
@@ -92,7 +92,7 @@ test('a session is closed by a full or a final request that names it', () => {
   }
 })
 
-test('a session goes by names or by ids, not by both', () => {
+test('a session uses topic names or topic ids, never both', () => {
   const { sessions } = sessionsWith(5)
   const sessionId = opened(sessions)
   const mixed = sessions.begin(request({ sessionId, sessionEpoch: 1 }), 13)

@@ -12,7 +12,7 @@ import { FetchSet } from './fetch-set.ts'
 const EVICTION_MS = 120_000
 /** A session unused for this long is unsubscribed, so that abandoned sessions add nothing to the cost of a commit. */
 const SUSPEND_MS = 10_000
-/** In all sessions of a node. */
+/** Total over all sessions of a node. */
 const PARTITIONS_MAX = 1_000_000
 const TOPIC_IDS_SINCE = 13
 const EPOCH_MAX = 0x7fffffff
@@ -20,12 +20,12 @@ const NO_SESSION = 0
 const INITIAL_EPOCH = 0
 const FINAL_EPOCH = -1
 
-/** A request's session, or what stands for one in a sessionless fetch. Only the cache writes the fields. */
+/** A request's fetch session, or a stand-in for a sessionless fetch. Only the cache writes the fields. */
 export interface FetchContext {
-  /** `new`: it enters the cache with its first response, if there still is a slot. Only `cached` sessions get incremental responses. */
+  /** A `new` session enters the cache with its first response, if a slot is still free. Only `cached` ones get incremental responses. */
   state: 'sessionless' | 'new' | 'cached'
   id: number
-  /** Of the next request. */
+  /** The epoch expected in the next request. */
   epoch: number
   lastUsedMs: number
   readonly usesTopicIds: boolean
@@ -59,7 +59,7 @@ export class FetchSessions {
     return this.#sessions.size
   }
 
-  /** Counts the changes of the metadata, any of which may change who can read which partition. */
+  /** Incremented on every metadata change, since any of them may affect who can read which partition. */
   get metadataVersion(): number {
     return this.#metadataVersion
   }
@@ -77,7 +77,7 @@ export class FetchSessions {
       if (session !== undefined) this.#remove(session)
       const state = sessionEpoch === FINAL_EPOCH ? 'sessionless' : 'new'
       const context = uncached(state, usesTopicIds, request.topics)
-      // Decided before the read: a session's response may leave partitions to its next request.
+      // Decide before reading, because a session's response may defer partitions to its next request.
       if (state === 'new' && !this.#makeSpaceFor(context.set)) context.state = 'sessionless'
       return context
     }
@@ -132,7 +132,7 @@ export class FetchSessions {
     set.release()
   }
 
-  /** Evicts stale sessions until the set fits. False: it can't be cached now. */
+  /** Evicts stale sessions until the set fits. Returns false if it cannot be cached now. */
   #makeSpaceFor(set: FetchSet): boolean {
     if (this.#isClosed || set.isEmpty || set.size > this.#options.partitionsMax) return false
     while (!this.#fits(set)) if (!this.#evictOldest()) return false

@@ -46,7 +46,7 @@ async function clusterOf(t: TestContext, partitions: number) {
   }
   const configs = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' }
   const rig = await rigFor(t, { configs, authorizer: { allows, allowsAny: () => true } })
-  // Time stands still: a connection that is redirected for five seconds would be closed.
+  // Freeze the clock, because a connection that is redirected for five seconds would be closed.
   rig.env.clock.monotonicMs = () => 0
   for (const topic of TOPICS) await rig.createTopic(topic, { partitions })
   const logOf = (topic: string, index: number) =>
@@ -162,7 +162,7 @@ test('the deletion of its topic ends a long poll', async (t) => {
   assert.equal(rowsOf(await polling)[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
 })
 
-test('the next request of a session ends the one that waits, and takes over', async (t) => {
+test("a session's next request supersedes the one that is waiting", async (t) => {
   const { poll, logOf } = await idleSession(t, 1)
   const [first, second] = [poll(1), poll(2)]
   assert.equal((await first).errorCode, ErrorCode.INVALID_FETCH_SESSION_EPOCH)

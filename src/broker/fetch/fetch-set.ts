@@ -14,7 +14,7 @@ const INSERTION_SORT_MAX = 32
 export interface ActiveFetch {
   /** Called from within the log, so it must not read. */
   onChanged(entry: FetchEntry): void
-  /** Another request of the session has arrived. The fetch must detach before it returns. */
+  /** Called when the session's next request arrives. The fetch must detach before returning. */
   supersede(): void
 }
 
@@ -49,7 +49,7 @@ export class FetchSet {
     return this.#pending
   }
 
-  /** For a sessionless fetch, which never looks its entries up. */
+  /** Adds an entry without indexing it, which is enough for a sessionless fetch. */
   add(topic: TopicRef, position: FetchPosition): FetchEntry {
     const entry = new FetchEntry(this, topic, position.partition)
     entry.rank = this.#nextRank++
@@ -124,7 +124,7 @@ export class FetchSet {
     this.#active?.onChanged(entry)
   }
 
-  /** For a change that the partitions do not report: every entry is read again. */
+  /** Makes every entry pending, after a change that the partitions do not report. */
   invalidate(): void {
     for (const entry of this.#entries) this.markChanged(entry)
   }
@@ -141,14 +141,14 @@ export class FetchSet {
     if (this.#isSubscribed) entry.subscribe()
   }
 
-  /** To be called before the fetch yields. A sessionless fetch that is answered at once never subscribes. */
+  /** Call before the fetch yields. A sessionless fetch that completes at once never subscribes. */
   subscribe(): void {
     if (this.#isSubscribed) return
     this.#isSubscribed = true
     for (const entry of this.#entries) entry.subscribe()
   }
 
-  /** Stops following the partitions, so the next request reads all of them. */
+  /** Unsubscribes from the partitions, so the next request reads all of them. */
   suspend(): void {
     if (!this.#isSubscribed) return
     this.#isSubscribed = false
@@ -177,7 +177,7 @@ export class FetchSet {
     else this.suspend()
   }
 
-  /** The answers of the pending entries are being sent. A partition that returned records goes last, so that none starves. */
+  /** Records that the pending entries' results are being sent. A partition that returned records goes last, so that none starves. */
   markSent(readCommitted: boolean): void {
     if (!this.#isRetained) return
     for (const entry of this.#pending) {
@@ -194,7 +194,7 @@ export class FetchSet {
   }
 }
 
-/** `Array.prototype.sort` allocates about 1 KB, however short the array is. */
+/** Uses insertion sort for short arrays, because `Array.prototype.sort` always allocates about 1 KB. */
 function sortByRank(entries: FetchEntry[]): void {
   if (entries.length > INSERTION_SORT_MAX) return void entries.sort((a, b) => a.rank - b.rank)
   for (let i = 1; i < entries.length; i++) {

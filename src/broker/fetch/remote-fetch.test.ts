@@ -1,4 +1,4 @@
-// A fetch some of whose partitions are read from the object store: it holds up no other, and passes over nothing.
+// Fetches that read some partitions from tiered storage: remote reads block no other partition and skip no records.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -14,7 +14,7 @@ import { fetchOf } from '../testing/fetch-of.ts'
 const VALUE_BYTES = 500
 const BATCH_BYTES = batchOf(['x'.repeat(VALUE_BYTES)]).length
 
-/** Of ten batches; `older`: the first eight are only there. */
+/** A partition of ten batches. With `older`, the first eight are only in tiered storage. */
 async function partitionOf(where: 'here' | 'older', valueBytes = VALUE_BYTES) {
   const log = new ReplicatedLogDouble()
   const writer = fixture({ log }).partition
@@ -33,7 +33,7 @@ const fetched = (...given: Parameters<typeof fetchOf>) => fetchOf(...given).fetc
 const batches = (answers: readonly FetchAnswer[]): number[] =>
   answers.map(({ records }) => Math.round((records?.bytes ?? 0) / BATCH_BYTES))
 
-test('a partition whose records are on their way holds up no other, and has its turn once they are here', async (t) => {
+test('a pending remote read blocks no other partition, and its records are returned once they arrive', async (t) => {
   const [old, here] = [await partitionOf('older'), await partitionOf('here')]
   const bucket = Promise.withResolvers<void>()
   old.older!.bucket = bucket.promise
@@ -41,12 +41,12 @@ test('a partition whose records are on their way holds up no other, and has its 
   const first = await fetched(t, partitions)
   assert.deepEqual(batches(first), [0, 10])
   assert.deepEqual([first[0]!.error, first[0]!.highWatermark], [ErrorCode.NONE, 10])
-  // They are in the cache, and the other partition has enough, as always.
+  // The remote records are now cached, and the other partition still has enough data on its own.
   bucket.resolve()
   assert.deepEqual(batches(await fetched(t, partitions)), [10, 10])
 })
 
-test('where nothing else is there, the fetch waits for them, and for no longer than it may', async (t) => {
+test('a fetch with no other data waits for remote records, up to its time limit', async (t) => {
   const { older, partition } = await partitionOf('older')
   const bucket = Promise.withResolvers<void>()
   older!.bucket = bucket.promise
@@ -56,7 +56,7 @@ test('where nothing else is there, the fetch waits for them, and for no longer t
   assert.deepEqual(batches(await waiting), [10])
 })
 
-test('what is written meanwhile elsewhere ends the wait', async (t) => {
+test('a write to another partition ends the wait for remote records', async (t) => {
   const { older, partition } = await partitionOf('older')
   older!.bucket = new Promise(() => {})
   const tailed = fixture().partition
@@ -66,14 +66,14 @@ test('what is written meanwhile elsewhere ends the wait', async (t) => {
   assert.deepEqual(batches(await waiting), [0, 1])
 })
 
-test('a store that fails is told as an error that clients ask again for', async (t) => {
+test('an object store failure is reported as a retriable error', async (t) => {
   const { older, partition } = await partitionOf('older')
   older!.failure = new ObjectStoreError('unavailable', 'it is down')
   const [found] = await fetched(t, [partition])
   assert.equal(found!.error, ErrorCode.KAFKA_STORAGE_ERROR)
 })
 
-test('limits hold over both, and neither takes the bytes of the other', async (t) => {
+test('byte limits cover local and remote reads together, and neither starves the other', async (t) => {
   const all = [
     await partitionOf('older'),
     await partitionOf('older'),
@@ -86,7 +86,7 @@ test('limits hold over both, and neither takes the bytes of the other', async (t
   assert.equal(all[1]!.older!.reads, 0)
 })
 
-test('a batch that is larger than all limits comes all the same', async (t) => {
+test('a batch that exceeds all limits is still returned', async (t) => {
   const { partition } = await partitionOf('older', 50_000)
   const [found] = await fetched(t, [partition], { maxBytes: 1 })
   assert.equal(found!.records?.next, 1)

@@ -1,4 +1,4 @@
-// What one fetch reads from tiered storage. It may take half of the fetch's bytes, so that neither remote nor local partitions starve.
+// The tiered storage reads of one fetch. They may use half of its bytes, so that neither remote nor local partitions starve.
 
 import type { FetchAnswer } from '../../partition/fetch.ts'
 import type { FetchEntry } from './fetch-entry.ts'
@@ -6,7 +6,7 @@ import type { FetchEntry } from './fetch-entry.ts'
 export class RemoteFetch {
   readonly #bytesMax: number
   readonly #onArrived: () => void
-  /** An answer has no records until they have arrived. */
+  /** A result has no records until its remote read completes. */
   readonly #answers = new Map<FetchEntry, FetchAnswer>()
   #reservedBytes = 0
   #inFlight = 0
@@ -20,7 +20,7 @@ export class RemoteFetch {
     return this.#inFlight > 0
   }
 
-  /** Of the fetch's bytes, what local partitions cannot use. */
+  /** The part of the fetch's byte limit that local partitions cannot use. */
   get reservedBytes(): number {
     return this.#reservedBytes
   }
@@ -29,7 +29,7 @@ export class RemoteFetch {
     return this.#answers.get(entry)
   }
 
-  /** A partition for which no bytes are left is read by a later fetch. */
+  /** Starts the remote read. If no bytes are left, the partition is left to a later fetch. */
   begin(entry: FetchEntry, local: FetchAnswer): void {
     const read = local.readRemote
     const maxBytes = Math.max(0, Math.min(entry.maxBytes, this.#bytesMax - this.#reservedBytes))

@@ -11,10 +11,10 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import type { Services } from '../services.ts'
 
-/** For the partitions of one fetch request. */
+/** Selects the read replica for each partition of one fetch request. */
 export class ReplicaSelector {
   readonly #cluster: ClusterView
-  /** The nodes in the consumer's rack that are up, have its listener and a healthy disk. */
+  /** The live nodes in the consumer's rack that have its listener and a healthy disk. */
   readonly #nearby: readonly NodeId[]
   readonly #isNearby: boolean
 
@@ -24,7 +24,7 @@ export class ReplicaSelector {
     this.#isNearby = nearby.includes(cluster.nodeId)
   }
 
-  /** Undefined where only leaders serve this consumer. */
+  /** Returns undefined if only leaders may serve this consumer. */
   static of(
     { cluster, config }: Pick<Services, 'cluster' | 'config'>,
     consumer: { readonly rack: string; readonly listener: string },
@@ -32,7 +32,7 @@ export class ReplicaSelector {
     if (consumer.rack === '' || config['replica.selector.class'] !== RACK_AWARE_SELECTOR) {
       return undefined
     }
-    // The followers of earlier versions refuse every fetch.
+    // Followers that run an earlier version reject every fetch.
     if (levelOf(cluster.metadata.image) < Level.MEMBERSHIP) return undefined
     const nearby = cluster
       .nodes(consumer.listener)

@@ -1,13 +1,13 @@
 // Divides the bytes of one Fetch response among its partitions, and decides which disk reads may overlap.
 
-/** Bounds what one fetch takes of the disk's read queue, which all consumers share. */
+/** Limits one fetch's share of the disk read queue, which all consumers use. */
 const READS_IN_FLIGHT_MAX = 4
 
 export class ResponseBudget {
   readonly #maxBytes: number
   readonly #targetBytes: number
   #bytes = 0
-  /** The limits of the reads in flight. */
+  /** The sum of the byte limits of the in-flight reads. */
   #reservedBytes = 0
   #readsInFlight = 0
   #isFull = false
@@ -21,7 +21,10 @@ export class ResponseBudget {
     return this.#bytes === 0
   }
 
-  /** The limit of the next read. Undefined: it depends on the reads in flight. `remoteBytes` are set aside for tiered storage. */
+  /**
+   * The byte limit of the next read, or undefined if it must wait for the in-flight reads. `remoteBytes` are reserved for tiered
+   * storage.
+   */
   limitFor(partitionMaxBytes: number, remoteBytes: number): number | undefined {
     const taken = this.#bytes + this.#reservedBytes
     const left = this.#isFull || taken >= this.#targetBytes ? 0 : this.#maxBytes - remoteBytes - taken
@@ -41,7 +44,7 @@ export class ResponseBudget {
     this.#bytes += bytes
   }
 
-  /** A batch did not fit into the rest. Otherwise every later partition would be read from disk, only to be discarded. */
+  /** Call when a batch did not fit in the remaining space, so that later partitions are not read from disk only to be discarded. */
   markFull(): void {
     this.#isFull = true
   }

@@ -1,4 +1,4 @@
-// What the APIs of access rules share.
+// Helpers shared by the ACL APIs.
 
 import type { RequestOf } from '../../protocol/message.ts'
 import type { describeAcls } from '../../protocol/messages/describe-acls.ts'

@@ -1,14 +1,13 @@
-// A request may name some things that the requester may have, and others that it may not: the first are dealt with as if they had been
-// asked for alone, the others are refused.
+// Per-item authorization of a request: the authorized items are handled as if they were the whole request, and the others get an error.
 
 export interface Deciding<Item, Result> {
-  /** What is answered for an item that the requester may not have; undefined: it may. */
+  /** Returns the error result for an unauthorized item, or undefined if it is authorized. */
   readonly refusalOf: (item: Item) => Result | undefined
-  /** Not called where nothing is left to ask for. */
+  /** Handles the authorized items. Not called if all items were denied. */
   readonly act: (allowed: readonly Item[]) => Promise<readonly Result[]>
 }
 
-/** The refusals come last, as from Kafka. */
+/** Authorizes each item and acts on the allowed ones. Denied items come last in the result, as in Kafka. */
 export async function forAllowed<Item, Result>(
   items: readonly Item[],
   { refusalOf, act }: Deciding<Item, Result>,

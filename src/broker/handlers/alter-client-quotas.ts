@@ -1,4 +1,4 @@
-// AlterClientQuotas: quotas are set and removed in the metadata, so that every node knows them.
+// AlterClientQuotas: sets and removes quotas in the cluster metadata, so that they apply on every node.
 
 import type { QuotaAlteration } from '../../controller/alter-quotas.ts'
 import { type ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
@@ -45,7 +45,7 @@ function textOf({ entity, ops }: Entry): string {
   return `${whose.join(', ')}: ${values.join(' ')}`
 }
 
-/** Of two that name one type, Kafka takes the last. The controller refuses what there are no quotas by. */
+/** If an entity type occurs twice, the last one wins, as in Kafka. The controller rejects unsupported entity types. */
 function alterationOf({ entity, ops }: Entry): QuotaAlteration {
   return {
     entity: Object.fromEntries(entity.map(({ entityType, entityName }) => [entityType, entityName])),

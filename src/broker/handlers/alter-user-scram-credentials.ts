@@ -1,4 +1,4 @@
-// AlterUserScramCredentials: users get passwords and lose them (KIP-554), in the metadata, so that every node knows them.
+// AlterUserScramCredentials: sets and deletes SCRAM credentials (KIP-554) in the cluster metadata, so that every node has them.
 
 import { Level } from '../../base/format-level.ts'
 import { credentialText, type UserChange } from '../../controller/alter-users.ts'
@@ -46,14 +46,14 @@ export class AlterUserScramCredentialsHandler implements ApiHandler<Request, Res
   }
 }
 
-/** What the password follows from stays here: the controller gets no more than it keeps. */
+/** Derives the keys here, so that the salted password is never sent to the controller. */
 function changeOf(upsertion: Request['upsertions'][number]): UserChange {
   const { name: user, mechanism: number, iterations, salt, saltedPassword, keys } = upsertion
   if (keys !== null) {
     return { user, mechanism: number, credential: credentialText({ iterations, salt, ...keys }) }
   }
   const mechanism = scramMechanismOf(number)
-  // The controller refuses it by its number.
+  // The controller rejects an unknown mechanism by its number.
   const unknown = { iterations, salt, storedKey: new Uint8Array(0), serverKey: new Uint8Array(0) }
   const credential = mechanism === undefined ? unknown : credentialOf(mechanism, saltedPassword, { salt, iterations })
   return { user, mechanism: number, credential: credentialText(credential) }

@@ -31,7 +31,7 @@ export class ApiVersionsHandler implements ApiHandler<Request, Response> {
     'version gets a version 0 response with UNSUPPORTED_VERSION (35). The client software name is validated. A client that expects ' +
     'another cluster or node at this address gets REBOOTSTRAP_REQUIRED.'
   readonly #services: Pick<Services, 'controller' | 'cluster'>
-  /** Called at the first request: the table that lists this handler is complete by then. */
+  /** Called lazily, because the table that lists this handler is still incomplete at construction. */
   readonly #advertised: () => readonly AdvertisedApi[]
 
   constructor(services: Pick<Services, 'controller' | 'cluster'>, advertised: () => readonly AdvertisedApi[]) {

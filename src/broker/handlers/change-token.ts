@@ -1,4 +1,4 @@
-// What RenewDelegationToken and ExpireDelegationToken do: the owner of a token, or who may renew it, says how long it is good.
+// Shared by RenewDelegationToken and ExpireDelegationToken: a token's owner or renewer changes its expiry time.
 
 import type { ChangeToken } from '../../controller/token-commands.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -17,7 +17,7 @@ export const unchangedToken = (errorCode: ErrorCode): ChangedToken => ({
   throttleTimeMs: 0,
 })
 
-/** `secret`: of the token. */
+/** Renews or expires the token whose HMAC is `secret`. */
 export async function changeToken(
   services: TokenServices,
   context: RequestContext,

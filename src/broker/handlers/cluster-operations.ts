@@ -1,4 +1,4 @@
-// What the requester may do with the cluster, as Metadata and DescribeCluster tell it.
+// The requester's authorized operations on the cluster, as reported by Metadata and DescribeCluster.
 
 import { authorizedOperations, NOT_REQUESTED } from '../../security/authorized-operations.ts'
 import { allowsOnCluster, type Requester, type Authorizer, quietly } from '../../security/authorizer.ts'
@@ -6,7 +6,7 @@ import { AclOperation, AclResource, CLUSTER_NAME } from '../../security/rights.t
 
 const NONE_TOLD = 0
 
-/** Who may not know the cluster hears of nothing, also where it may do something. */
+/** Returns a bit field. Without Describe on the cluster it is empty, even if other operations are allowed. */
 export function operationsOnCluster(authorizer: Authorizer, requester: Requester, isRequested: boolean): number {
   if (!isRequested) return NOT_REQUESTED
   if (!allowsOnCluster(quietly(authorizer), requester, AclOperation.describe)) return NONE_TOLD

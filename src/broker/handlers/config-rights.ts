@@ -1,18 +1,17 @@
-// Whose right it takes to see or change the configs of a resource, and what those hear who lack it. Configs of nodes and of what reports
-// about clients belong to the cluster.
+// Authorization for describing and altering configs. Broker and client metrics configs are authorized against the cluster resource.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Requester, Authorizer } from '../../security/authorizer.ts'
 import { AclOperation, AclResource, CLUSTER_NAME } from '../../security/rights.ts'
 
-/** Of the types that have configs in Kafka; the others are refused for what they are. */
+/** Kafka's config resource types. Any other type is rejected later as invalid. */
 const TOPIC = 2
 const BROKER = 4
 const BROKER_LOGGER = 8
 const CLIENT_METRICS = 16
 const GROUP = 32
 
-/** Undefined: the requester may. */
+/** Returns the authorization error, or undefined if the operation is allowed. */
 export function configRefusal(
   authorizer: Authorizer,
   requester: Requester,
@@ -42,8 +41,8 @@ interface AlteredResource {
 }
 
 /**
- * Undefined: the change is authorized. The broker writes dead letters with its own authority, so naming a group's dead-letter topic needs
- * Write on it. Otherwise the owner of any queue could put records of their choice into other groups' dead-letter topics.
+ * Returns undefined if the change is authorized. The broker writes dead letters without an ACL check, so setting a group's
+ * dead-letter topic needs Write on it. Otherwise the owner of any queue could inject records into other groups' dead-letter topics.
  */
 export function alterConfigsRefusal(
   authorizer: Authorizer,

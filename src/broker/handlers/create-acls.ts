@@ -1,4 +1,4 @@
-// CreateAcls: adds access rules.
+// CreateAcls: adds ACL bindings.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'

@@ -1,4 +1,4 @@
-// CreateDelegationToken: whoever has logged in gets a token by which others can log in under the same name for a while (KIP-48).
+// CreateDelegationToken: an authenticated client gets a token with which others can authenticate as its owner for a limited time (KIP-48).
 
 import { Level } from '../../base/format-level.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'

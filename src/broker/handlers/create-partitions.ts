@@ -1,4 +1,4 @@
-// CreatePartitions: raises the number of partitions of topics; answers once the new ones can be used here.
+// CreatePartitions: increases the partition count of topics, and responds once the new partitions are usable on this node.
 
 import type { CreatePartitionsResult } from '../../controller/delete-topics.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
@@ -14,7 +14,7 @@ import { untilOpen } from './until-open.ts'
 type Request = RequestOf<typeof createPartitions>
 type Response = ResponseInputOf<typeof createPartitions>
 
-/** Clients before don't know that a quota may refuse. */
+/** Clients of earlier versions do not know THROTTLING_QUOTA_EXCEEDED. */
 const REFUSABLE_SINCE = 3
 
 export class CreatePartitionsHandler extends BrokerHandler<Request, Response> {

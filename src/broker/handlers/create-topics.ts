@@ -1,4 +1,4 @@
-// CreateTopics: creates topics through the controller and answers once they can be used here.
+// CreateTopics: creates topics through the controller, and responds once they are usable on this node.
 
 import { describeTopicConfigs } from '../../base/config/resolve.ts'
 import type { CreateTopicResult } from '../../controller/create-topics.ts'
@@ -19,10 +19,10 @@ type Request = RequestOf<typeof createTopics>
 type Response = ResponseInputOf<typeof createTopics>
 type TopicAnswer = Response['topics'][number]
 
-/** A turn may be long while thousands of partitions choose their leaders: few are taken. */
+/** Yield rarely, because an event loop turn can be long while thousands of partitions elect their leaders. */
 const STEPS_PER_TOPIC = 0.2
 
-/** Clients before don't know that a quota may refuse. */
+/** Clients of earlier versions do not know THROTTLING_QUOTA_EXCEEDED. */
 const REFUSABLE_SINCE = 6
 
 export class CreateTopicsHandler extends BrokerHandler<Request, Response> {

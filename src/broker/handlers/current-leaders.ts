@@ -1,4 +1,4 @@
-// Who leads instead, for the answers that send a client away (KIP-951), and under which address of the client's listener.
+// Leader hints for responses that redirect a client (KIP-951), with each leader's address on the client's listener.
 
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import type { ClusterView, KnownLeader, NodeAddress } from '../cluster-view.ts'
@@ -17,21 +17,21 @@ export class CurrentLeaders {
     this.#listener = context.listener
   }
 
-  /** -1 and -1 where no leader is known. */
+  /** The leader id and epoch are -1 if no leader is known. */
   find(of: AskedPartition): KnownLeader {
     return this.#tell(this.#leadership(of))
   }
 
   /**
-   * As `find`, for a client that this node has just sent away. While it hands over, it leads still and takes nothing: who is told to
-   * come here again (franz-go) does so at once, over and over, and has soon used up its retries.
+   * Like `find`, but never returns this node. During a leadership transfer this node is still the leader but rejects writes. A client
+   * that is redirected back here (franz-go) retries at once, and soon exhausts its retries.
    */
   findOther(of: AskedPartition): KnownLeader {
     const leadership = this.#leadership(of)
     return leadership.leaderId === this.#cluster.nodeId ? NO_LEADER : this.#tell(leadership)
   }
 
-  /** By id where it is not zero, else by name. */
+  /** Looks the topic up by id if that is non-zero, otherwise by name. */
   #leadership(of: AskedPartition): KnownLeader {
     const { image } = this.#cluster.metadata
     const topic = of.topicId === ZERO_UUID ? image.topics.get(of.topic) : image.topicsById.get(of.topicId)
@@ -44,7 +44,7 @@ export class CurrentLeaders {
     return leadership
   }
 
-  /** Of the leaders found. */
+  /** The addresses of the leaders returned so far. */
   get endpoints(): NodeAddress[] {
     return [...this.#endpoints.values()]
   }

@@ -1,4 +1,4 @@
-// What the APIs of delegation tokens share.
+// Helpers shared by the delegation token APIs.
 
 import type { CommandResult } from '../../controller/commands.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
@@ -12,14 +12,14 @@ export type TokenServices = Pick<Services, 'controller' | 'tokenSecrets' | 'env'
 
 export const NO_TIME = -1
 
-/** Why nobody may ask for tokens on this connection; undefined: one may. */
+/** Returns an error if the client is anonymous, is not a user or authenticated with a token; otherwise undefined. */
 export function tokenRefusal({ principal }: RequestContext): ErrorCode | undefined {
   const { type, name, isByToken } = principal
   const isKnown = type === ANONYMOUS.type && name !== ANONYMOUS.name && isByToken !== true
   return isKnown ? undefined : ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
 }
 
-/** Who asks, as tokens keep it. */
+/** Reduces a principal to the type and name that a token stores. */
 export const plainPrincipal = ({ type, name }: Principal): Principal => ({ type, name })
 
 const CHANGES = {

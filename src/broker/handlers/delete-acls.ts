@@ -1,4 +1,4 @@
-// DeleteAcls: removes the access rules that filters find, and tells which they were.
+// DeleteAcls: removes the ACL bindings that match the filters, and returns them.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'

@@ -1,4 +1,4 @@
-// DeleteRecords: moves the log start of partitions forward; what lies below is gone.
+// DeleteRecords: advances the log start offset of partitions, deleting the records below it.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
@@ -44,7 +44,7 @@ export class DeleteRecordsHandler extends BrokerHandler<Request, Response> {
         }),
       ),
     }))
-    // A deletion goes on after the client's timeout, and is audited when it ends. One that throws is reported with the response.
+    // A deletion continues after the client's timeout, and is audited when it ends. Exceptions are reported on the response path.
     void Promise.allSettled(deletions).then((ends) => {
       const changes = ends.flatMap((end) => (end.status === 'fulfilled' ? end.value.changes : []))
       logChange(this.services, context, 'recordsDeleted', changes)
@@ -71,14 +71,14 @@ export class DeleteRecordsHandler extends BrokerHandler<Request, Response> {
     const { topic, index } = of
     const partition = findPartition(this.services, context, AclOperation.delete, of)
     if (typeof partition === 'number') return { answer: refused(index, partition), changes: [] }
-    // The state that an internal topic holds is not a user's to delete.
+    // Users must not delete the state that an internal topic holds.
     if (this.services.controller.image.topics.get(topic)?.isInternal === true) {
       return { answer: refused(index, ErrorCode.INVALID_TOPIC_EXCEPTION), changes: [] }
     }
     const before = partition.log.logStart
     const { error, logStart } = await partition.deleteRecords(offset)
     const answer = { partitionIndex: index, lowWatermark: logStart, errorCode: error }
-    // Kafka Streams asks again and again, also where there is nothing to delete.
+    // Do not audit no-ops: Kafka Streams sends this request repeatedly, even if there is nothing to delete.
     if (logStart === before) return { answer, changes: [] }
     const text = `${topic}-${index} before ${error === ErrorCode.NONE ? logStart : offset}`
     return { answer, changes: [[text, error]] }

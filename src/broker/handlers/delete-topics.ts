@@ -16,9 +16,9 @@ import { forAllowed } from './allowed.ts'
 type Request = RequestOf<typeof deleteTopics>
 type Response = ResponseInputOf<typeof deleteTopics>
 
-/** Clients before don't know the error code. */
+/** Clients of earlier versions do not know TOPIC_DELETION_DISABLED. */
 const DISABLED_SINCE = 3
-/** Nor, before, that a quota may refuse. */
+/** Clients of earlier versions do not know THROTTLING_QUOTA_EXCEEDED. */
 const REFUSABLE_SINCE = 5
 
 export class DeleteTopicsHandler extends BrokerHandler<Request, Response> {
@@ -38,7 +38,7 @@ export class DeleteTopicsHandler extends BrokerHandler<Request, Response> {
     const { authorizer, controller } = this.services
     const anyTopic = allowsOnCluster(quietly(authorizer), context, AclOperation.delete)
     const keys = keysOf(context, request)
-    // Who may delete a topic may have heard of it before this node has.
+    // The client may know of a topic before this node does, so catch up on metadata before authorizing.
     if (!anyTopic && keys.some((key) => this.#topicOf(key) === undefined)) {
       const { errorCode } = await controller.catchUp()
       if (errorCode !== ErrorCode.NONE) return this.failed(request, errorCode)
@@ -73,8 +73,8 @@ export class DeleteTopicsHandler extends BrokerHandler<Request, Response> {
   }
 
   /**
-   * The id of a topic tells nothing; its name is only for those who may know it. What does not exist here is refused here: for the
-   * controller it may exist by then, and it asks nobody for rights.
+   * Returns the error result if the deletion is not allowed. It reveals the topic's name only to a client with Describe on it. An id
+   * that is unknown here is rejected here: the controller may know it by then, and does not check ACLs.
    */
   #refusalOf(context: RequestContext, key: TopicKey): DeleteTopicResult | undefined {
     const { authorizer } = this.services
@@ -87,7 +87,7 @@ export class DeleteTopicsHandler extends BrokerHandler<Request, Response> {
     if (isKnown && authorizer.allows(context, AclOperation.delete, AclResource.topic, name)) {
       return undefined
     }
-    // Who may know the topic may hear as well that there is none.
+    // A client with Describe on the topic may learn that it does not exist.
     if (isKnown && topic === undefined) return refused(key, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     const refusal = refused(key, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
     return isKnown ? { ...refusal, name } : refusal

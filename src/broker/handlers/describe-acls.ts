@@ -1,4 +1,4 @@
-// DescribeAcls: the access rules that a filter finds.
+// DescribeAcls: returns the ACL bindings that match a filter.
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'

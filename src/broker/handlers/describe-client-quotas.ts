@@ -1,4 +1,4 @@
-// DescribeClientQuotas: the quotas that a filter finds, by Kafka's rules (`ClientQuotasImage.describe`).
+// DescribeClientQuotas: returns the quotas that match a filter, by Kafka's rules (`ClientQuotasImage.describe`).
 
 import { Level } from '../../base/format-level.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
@@ -19,7 +19,7 @@ export const QUOTA_NOTES =
   'client id quota, whereas Kafka applies none. A batch that is larger than `consumer_byte_rate` would ever allow is ' +
   "delivered, and the client is throttled afterwards. `request_percentage` is a share of the node's single event loop."
 
-/** Of the name that is asked for, of the default, of whatever has the type. */
+/** A filter component matches an exact name, the default entity, or any entity of its type. */
 const Match = { exact: 0, default: 1, specified: 2 } as const
 
 export class DescribeClientQuotasHandler implements ApiHandler<Request, Response> {

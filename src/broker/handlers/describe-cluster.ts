@@ -1,4 +1,4 @@
-// DescribeCluster: the nodes under the addresses of the listener that was asked (KIP-700).
+// DescribeCluster: lists the nodes with their addresses on the client's listener (KIP-700).
 
 import { asNodeId } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'

@@ -92,7 +92,7 @@ export class DescribeConfigsHandler extends BrokerHandler<Request, Response> {
   #describeBroker(id: string, names: readonly string[] | undefined): DescribedConfig[] | Refusal {
     const { controller, cluster } = this.services
     const described = describeBrokerConfigs(controller.brokerConfigLayers(), names)
-    // '' stands for what was set for all brokers at once.
+    // An empty id means the cluster-wide broker defaults.
     if (id === '') {
       return described.flatMap((config) => {
         const forAll = config.synonyms.filter(({ source }) => source === ConfigSource.dynamicDefaultBroker)

@@ -1,4 +1,4 @@
-// DescribeDelegationToken: the tokens that there are, with their secrets, for those whose they are and those who may see them (KIP-48).
+// DescribeDelegationToken: returns the tokens, with their HMACs, that the client owns or is authorized to describe (KIP-48).
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'

@@ -1,4 +1,4 @@
-// DescribeLogDirs: the bytes that partitions take on this node (KIP-113), the size of its disk and the room that is left there (KIP-827).
+// DescribeLogDirs: the size of each partition on this node (KIP-113), and the disk's total and usable space (KIP-827).
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import { DiskError, type Disk } from '../../env/disk.ts'
@@ -13,7 +13,7 @@ type Request = RequestOf<typeof describeLogDirs>
 type Response = ResponseInputOf<typeof describeLogDirs>
 type TopicAnswer = Response['results'][number]['topics'][number]
 
-/** -1 where the disk can't tell. */
+/** Both values are -1 if the disk cannot report them. */
 async function spaceOf(
   disk: Disk,
   path: string,
@@ -62,7 +62,7 @@ export class DescribeLogDirsHandler extends BrokerHandler<Request, Response> {
     return [...topics].map(([name, described]) => ({ name, partitions: described }))
   }
 
-  /** Those on this node; of a few, nobody looks at all the others. */
+  /** The requested partitions that are on this node. Named ones are looked up directly, without a scan. */
   *#asked({ topics }: Request): Iterable<Partition> {
     const { partitions } = this.services
     if (topics === null) yield* partitions.all()

@@ -4,7 +4,7 @@ import { APIS } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { batchOf, produce, rigFor } from '../testing/requests.ts'
 
-test('producers with ids are told, with their last sequence and when it came', async (t) => {
+test('DescribeProducers lists idempotent producers with their last sequence and timestamp', async (t) => {
   const rig = await rigFor(t)
   await rig.createTopic('topic', { partitions: 2 })
   const client = await rig.connect()

@@ -1,4 +1,4 @@
-// DescribeProducers: what partitions remember of their idempotent producers and open transactions, which consoles show.
+// DescribeProducers: each partition's idempotent producers and open transactions, which consoles display.
 
 import type { ProducerEntry, ProducerState } from '../../partition/producers/producer-state.ts'
 import { STEPS_PER_TURN, Turns } from '../../env/turns.ts'
@@ -16,7 +16,7 @@ type Request = RequestOf<typeof describeProducers>
 type Response = ResponseInputOf<typeof describeProducers>
 type PartitionAnswer = Response['topics'][number]['partitions'][number]
 
-/** So many producers take as long to describe as a whole turn may. */
+/** How many producers to describe before yielding to the event loop. */
 const PRODUCERS_PER_TURN = 1_000
 
 export class DescribeProducersHandler extends BrokerHandler<Request, Response> {
@@ -54,7 +54,7 @@ export class DescribeProducersHandler extends BrokerHandler<Request, Response> {
     const partition = findPartition(this.services, requester, AclOperation.read, name)
     if (typeof partition === 'number') return refused(index, partition)
     const { isLoaded, state } = partition.producers
-    // They are being read from its log: the client comes again.
+    // The producer state is still loading from the log. Clients retry on this error.
     if (!isLoaded) return refused(index, ErrorCode.NOT_LEADER_OR_FOLLOWER)
     return {
       partitionIndex: index,

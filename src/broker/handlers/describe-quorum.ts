@@ -1,4 +1,4 @@
-// DescribeQuorum: how far the voters and observers of the metadata log are. Asked of any node; the leader of that log is asked for it.
+// DescribeQuorum: the replication progress of the metadata log's voters and observers. Any node serves it by querying the leader.
 
 import { parseHostPort } from '../../base/hosts.ts'
 import { METADATA_LOG_ID, METADATA_TOPIC } from '../../controller/metadata/metadata-image.ts'
@@ -27,7 +27,7 @@ export class DescribeQuorumHandler extends BrokerHandler<Request, Response> {
         const known = topicName === METADATA_TOPIC && partitionIndex === 0
         if (!known) return failed(partitionIndex, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         if (quorum !== undefined) return described(quorum)
-        // Clients come again: it is unknown who leads.
+        // The leader is unknown. Clients retry on this error.
         return failed(partitionIndex, ErrorCode.NOT_LEADER_OR_FOLLOWER)
       }),
     }))

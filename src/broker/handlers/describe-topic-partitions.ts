@@ -1,4 +1,4 @@
-// DescribeTopicPartitions: topics in the order of their names, in pages (KIP-966).
+// DescribeTopicPartitions: describes topics in name order, with pagination (KIP-966).
 
 import { topicNameProblem } from '../../controller/topic-names.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -42,7 +42,7 @@ export class DescribeTopicPartitionsHandler extends BrokerHandler<Request, Respo
     const refusals: TopicAnswer[] = []
     for (const name of asked) {
       if (authorizer.allows(context, describe, AclResource.topic, name)) names.push(name)
-      // Of all topics, those that the requester may not know are left out.
+      // A request for all topics silently omits the unauthorized ones.
       else if (!all) refusals.push(refused(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED))
     }
     const topics: TopicAnswer[] = []
@@ -68,7 +68,7 @@ export class DescribeTopicPartitionsHandler extends BrokerHandler<Request, Respo
     )
   }
 
-  /** From the cursor on, in order; all topics where none is named. */
+  /** The requested topic names from the cursor on, sorted. An empty request means all topics. */
   #names(request: Request): string[] {
     const { topics } = this.services.controller.image
     const asked = request.topics.length === 0 ? topics.keys() : request.topics.map(({ name }) => name)

@@ -1,4 +1,4 @@
-// DescribeUserScramCredentials: who may log in with SCRAM, and by which mechanisms (KIP-554).
+// DescribeUserScramCredentials: lists the SCRAM users and their mechanisms (KIP-554).
 
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { UserImage } from '../../controller/metadata/metadata-image.ts'

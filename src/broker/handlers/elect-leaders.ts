@@ -1,4 +1,4 @@
-// ElectLeaders: hands partitions over to their preferred replicas.
+// ElectLeaders: transfers the leadership of partitions to their preferred replicas.
 
 import type { TopicImage } from '../../controller/metadata/metadata-image.ts'
 import { logIdOf } from '../../controller/metadata/metadata-image.ts'
@@ -18,7 +18,7 @@ type TopicAsked = { readonly topic: string; readonly partitions: readonly number
 
 const PREFERRED = 0
 const UNCLEAN = 1
-/** Before, only partitions carry errors. */
+/** Earlier versions have no top-level error code. */
 const ERROR_FOR_ALL_SINCE = 1
 const AT_ONCE_MAX = 16
 

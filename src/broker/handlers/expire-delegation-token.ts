@@ -1,4 +1,4 @@
-// ExpireDelegationToken: a token ends at another time, or at once (KIP-48).
+// ExpireDelegationToken: changes a token's expiry time, or expires it at once (KIP-48).
 
 import type { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'

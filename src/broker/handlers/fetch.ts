@@ -19,7 +19,7 @@ import { PartitionFinder } from './find-partition.ts'
 type Request = RequestOf<typeof fetch>
 
 const READ_COMMITTED = 1
-/** Responses of this size fit into the pool of read buffers. Only a session rotates its partitions, so only there it starves none. */
+/** Responses of this size fit in the read buffer pool. Applies only to sessions, which rotate their partitions so that none starves. */
 const SESSION_TARGET_BYTES = 8 * 1024 * 1024
 
 export class FetchHandler extends BrokerHandler<Request, FetchResponse> {

@@ -49,7 +49,7 @@ export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
     )
   }
 
-  /** Undefined: the requester may know the group or the transactional id. */
+  /** Returns the authorization error, or undefined if the client may describe the group or transactional id. */
   #refusalOf(context: RequestContext, keyType: number, key: string): ErrorCode | undefined {
     const { authorizer } = this.services
     const mayKnow = (resource: AclResource): boolean => authorizer.allows(context, AclOperation.describe, resource, key)
@@ -84,22 +84,22 @@ export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
     return { key, nodeId, host, port, errorCode: ErrorCode.NONE, errorMessage: null }
   }
 
-  /** Undefined: the active feature level has transactions. */
+  /** Returns an error result unless the active feature level supports transactions. */
   async #refusalByLevel(context: RequestContext, key: string): Promise<Coordinator | undefined> {
     const { controller } = this.services
     const hasLevel = (): boolean => levelOf(controller.image) >= Level.TRANSACTIONS
     if (hasLevel()) return undefined
-    // The refusal is final, so it must not rest on stale metadata.
+    // The error is fatal for the client, so it must not be based on stale metadata.
     const { errorCode } = await controller.catchUp()
     if (hasLevel()) return undefined
     if (errorCode !== ErrorCode.NONE) return refused(key, ErrorCode.COORDINATOR_NOT_AVAILABLE, null)
-    // Not every client shows the message.
+    // Log it too, because not every client shows the error message.
     this.#quietLog.warn('a transactional producer was refused: the feature level is too low', {
       client: context.clientHost,
       clientId: context.clientId,
       transactionalId: shortened(key),
     })
-    // librdkafka and the Java client both take this error for final and show its message. After most others librdkafka retries for ever.
+    // librdkafka and the Java client both treat this error as fatal and show its message. librdkafka retries most others for ever.
     return refused(key, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, NEEDS_UPGRADE)
   }
 }

@@ -1,4 +1,4 @@
-// The partition that a request names, by name or by topic id, or the error that says why it is not here, or not for the requester.
+// Looks up and authorizes the partition that a request names, by topic name or topic id.
 
 import type { Partition } from '../../partition/partition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -10,21 +10,22 @@ import type { Services } from '../services.ts'
 type FinderServices = Pick<Services, 'partitions' | 'controller' | 'authorizer'>
 
 export interface AskedPartition {
-  /** Not read where the id is given. */
+  /** Ignored if `topicId` is set. */
   readonly topic: string
-  /** Zero in versions that go by name. */
+  /** Zero in API versions that use topic names. */
   readonly topicId: string
   readonly index: number
 }
 
 /**
- * An error: it does not exist; or it is another node's, or still being opened: then clients refresh their metadata and come again. Who may
- * not use a topic hears the same of its name whether it exists or not.
+ * Returns the local partition, or an error if it is unauthorized, does not exist, is on another node or is still opening. In the last
+ * two cases clients refresh their metadata and retry. An unauthorized client gets the same error for a topic name whether or not it
+ * exists.
  */
 export function findPartition(
   services: FinderServices,
   requester: Requester,
-  /** What the requester is about to do with it; undefined: a right on the whole cluster allows it. */
+  /** The operation to authorize. Undefined if a cluster-level ACL already allows the access. */
   operation: AclOperation | undefined,
   { topic, topicId, index }: AskedPartition,
 ): Partition | ErrorCode {
@@ -46,7 +47,7 @@ export function findPartition(
 }
 
 /**
- * As `findPartition`, with one look-up and one authorization for consecutive partitions of a topic. It must not be kept across an
+ * Like `findPartition`, but with one lookup and one authorization for consecutive partitions of a topic. Do not keep it across an
  * `await`, because the metadata may change.
  */
 export class PartitionFinder {

@@ -1,7 +1,7 @@
-// The classic group APIs: thin over the group coordinator, which does them all (JoinGroup 0-9, SyncGroup 0-5, Heartbeat 0-4,
-// LeaveGroup 0-5, OffsetCommit 2-10, OffsetFetch 1-10, OffsetDelete 0, ListGroups 0-5, DescribeGroups 0-6, DeleteGroups 0-2).
+// The classic group APIs, as thin wrappers around the group coordinator (JoinGroup 0-9, SyncGroup 0-5, Heartbeat 0-4, LeaveGroup 0-5,
+// OffsetCommit 2-10, OffsetFetch 1-10, OffsetDelete 0, ListGroups 0-5, DescribeGroups 0-6, DeleteGroups 0-2).
 //
-// A connection's next request starts when one of these is answered, as in Kafka.
+// As in Kafka, a connection's next request starts only after one of these has completed.
 
 import type {
   DeleteGroupsRequest,
@@ -71,7 +71,7 @@ async function listGroups(
 ): Promise<ListGroupsResponse> {
   const answer = await groups.listGroups(request, asCoordinator)
   const { describe } = AclOperation
-  // Who may know the cluster may know of all groups.
+  // Describe on the cluster allows listing all groups.
   if (allowsOnCluster(quietly(authorizer), context, describe)) return answer
   const known = answer.groups.filter(({ groupId }) =>
     quietly(authorizer).allows(context, describe, AclResource.group, groupId),
@@ -136,7 +136,7 @@ export function groupApiHandlers(services: GroupServices): {
 } {
   const { authorizer, groups } = services
   const offsets = new GroupOffsets(services)
-  /** Of one group, which the requester must be allowed to use so. */
+  /** Builds a handler that first authorizes `operation` on the request's group. */
   const inGroup = <Request extends { readonly groupId: string }, Response>(
     operation: AclOperation,
     call: Call<Request, Response>,

@@ -1,5 +1,5 @@
-// OffsetCommit, OffsetFetch and OffsetDelete: what a group committed is told and changed only for topics that the requester may know or
-// read. The group coordinator does the rest, as if the others had not been asked for.
+// OffsetCommit, OffsetFetch and OffsetDelete: checks Describe or Read on each topic, and passes only the authorized topics to the
+// group coordinator.
 
 import type {
   GroupApi,
@@ -26,10 +26,10 @@ export type GroupServices = Pick<Services, 'authorizer' | 'controller' | 'groups
 type FetchedGroup = NonNullable<OffsetFetchResponse['groups']>[number]
 type GroupAsked = OffsetFetchRequest['groups'][number]
 
-/** Since then OffsetFetch asks for several groups. */
+/** From this version on, OffsetFetch takes several groups. */
 const SEVERAL_GROUPS_SINCE = 8
 const TOPIC_IDS_SINCE = 10
-/** Clients know the error since (KIP-447). */
+/** The first version whose clients know UNSTABLE_OFFSET_COMMIT (KIP-447). */
 const UNSTABLE_SINCE = 7
 
 export class GroupOffsets {
@@ -49,7 +49,7 @@ export class GroupOffsets {
     const errorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED
     const { read } = AclOperation
     const known = request.topics.every((topic) => this.#nameOf(context, topic) !== undefined)
-    // The coordinator waits until the node knows the others.
+    // Topics whose ids this node does not know yet are authorized by the coordinator, once the metadata has arrived.
     const mayCommit = (name: string): boolean =>
       this.#services.authorizer.allows(context, read, AclResource.topic, name)
     const isOfRestore = this.#isOfRestore(context, request)
@@ -168,13 +168,16 @@ export class GroupOffsets {
     })
   }
 
-  /** What may be asked for of `topics`, and what makes a whole answer of what is told of that. Null: of all topics. */
+  /**
+   * Returns the topics to request from the coordinator, and a function that turns its result into the full response by adding the
+   * rejected topics. If `topics` is null (all topics), the function removes the unauthorized ones instead.
+   */
   #visible<Topic extends TopicAsked>(context: RequestContext, topics: readonly Topic[] | null): Visible<Topic> {
     const errorOf = (topic: TopicName): ErrorCode | undefined => {
       if (!this.#mayUse(context, AclOperation.describe, topic)) {
         return ErrorCode.TOPIC_AUTHORIZATION_FAILED
       }
-      // Without its position a member would begin elsewhere; on this it asks again.
+      // Without the restored offset a member would start at the wrong position. This error makes it retry.
       const isTold = context.version >= UNSTABLE_SINCE && this.#isRestoring(context, topic)
       return isTold ? ErrorCode.UNSTABLE_OFFSET_COMMIT : undefined
     }
@@ -192,7 +195,7 @@ export class GroupOffsets {
     return { asked: topics.filter((_, i) => errors[i] === undefined), complete: (told) => [...told, ...refusals] }
   }
 
-  /** A restore gives groups their positions, also where members wait for them. */
+  /** True if this commit comes from a restore, which may set offsets even if the group has members waiting for them. */
   #isOfRestore(
     context: RequestContext,
     { topics, memberId, generationIdOrMemberEpoch: generation }: OffsetCommitRequest,
@@ -221,14 +224,14 @@ export class GroupOffsets {
     return authorizer.allows(context, AclOperation.describe, AclResource.group, groupId)
   }
 
-  /** The coordinator says it where there is no topic of an id. */
+  /** An unknown topic id passes, because the coordinator reports that error. */
   #mayUse(context: RequestContext, operation: AclOperation, topic: TopicName): boolean {
     const { authorizer } = this.#services
     const name = this.#nameOf(context, topic)
     return name === undefined || authorizer.allows(context, operation, AclResource.topic, name)
   }
 
-  /** Undefined: the node knows no topic of the id. */
+  /** Returns undefined if this node does not know the topic id. */
   #nameOf({ version }: RequestContext, { name, topicId = ZERO_UUID }: TopicName): string | undefined {
     const byId = version >= TOPIC_IDS_SINCE && topicId !== ZERO_UUID
     return byId ? this.#services.controller.image.topicsById.get(topicId)?.name : name
@@ -237,7 +240,7 @@ export class GroupOffsets {
 
 interface TopicName {
   readonly name: string
-  /** Absent or zero: it goes by its name. */
+  /** Absent or zero if the topic is identified by name. */
   readonly topicId?: string
 }
 
@@ -271,7 +274,7 @@ function refusedTopic({ name, topicId = ZERO_UUID, partitionIndexes }: TopicAske
   return { name, topicId, partitions }
 }
 
-/** Version 1 has room for errors only beside partitions. */
+/** Version 1 has only per-partition error codes. */
 const TOP_LEVEL_ERROR_SINCE = 2
 
 export function fetchFailed(

@@ -57,7 +57,7 @@ export class InitProducerIdHandler implements ApiHandler<Request, Response> {
     return this.failed(request, fencedErrorFor(errorCode, context.version, FENCED_SINCE))
   }
 
-  /** Who may write any topic at all may do so idempotently. */
+  /** Returns the authorization error, if any. Write on any topic is enough for an idempotent producer. */
   #refusalOf(context: RequestContext, transactionalId: string | null): ErrorCode | undefined {
     const { authorizer } = this.#services
     const { write, idempotentWrite } = AclOperation

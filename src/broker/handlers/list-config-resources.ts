@@ -1,4 +1,4 @@
-// ListConfigResources: the names of what DescribeConfigs can be asked for.
+// ListConfigResources: lists the resources that DescribeConfigs can describe.
 
 import { ResourceType } from '../../controller/commands.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -19,7 +19,7 @@ const TYPES: readonly number[] = [
   CLIENT_METRICS,
   ResourceType.group,
 ]
-/** Version 0 asks for client metrics alone. */
+/** Version 0 lists only client metrics. */
 const TYPES_SINCE = 1
 
 export class ListConfigResourcesHandler extends BrokerHandler<Request, Response> {

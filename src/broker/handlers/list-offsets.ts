@@ -40,7 +40,7 @@ export class ListOffsetsHandler extends BrokerHandler<Request, Response> {
     'tagged field (10000), a client may ask for the lag of an offset without markers and aborted records. ' +
     'Chronik serves this API only to clients, not to Kafka brokers.'
 
-  /** A search by time may take long in the object store: the next requests of the connection need not wait for it. */
+  /** Accepts at once, so that a slow timestamp lookup in tiered storage does not block the connection's next requests. */
   handle(context: RequestContext, request: Request): Accepted<Response> {
     const answered = this.#answerAll(context, request)
     return new Accepted((complete, fail) => void answered.then(complete, fail))
@@ -136,7 +136,7 @@ function failed(partitionIndex: number, errorCode: ErrorCode): PartitionAnswer {
   return { partitionIndex, errorCode }
 }
 
-/** A partition asked for twice is refused, as in Kafka: one could not tell which answer is whose. */
+/** Counts how often each partition is requested. As in Kafka, duplicates are rejected because their results would be ambiguous. */
 function countPartitions(request: Request): Map<string, number> {
   const counts = new Map<string, number>()
   for (const { name, partitions } of request.topics) {

@@ -35,10 +35,10 @@ const CHANGES = {
   featuresUpdated: ['feature.upgrade', 'features changed', 'features'],
 } as const satisfies Record<string, readonly [AuditAction, message: string, list: string]>
 
-/** One thing that a request asked for, and the error that it was answered with. */
+/** One item of a request, and the error code in its response. */
 export type AuditedItem = readonly [text: string, errorCode: number | undefined]
 
-/** What timed out may have been done all the same, so it is logged too. What was rejected is not. */
+/** Audits the items that succeeded or timed out, since a timed-out change may have taken effect. Rejected items are not logged. */
 export function logChange(
   { env }: Pick<Services, 'env'>,
   actor: Actor,
@@ -65,7 +65,7 @@ export function isAudited(errorCode: number | undefined): boolean {
 }
 
 const VALUE_CHARACTERS_MAX = 1_000
-/** Of IncrementalAlterConfigs: set, delete, append, subtract. */
+/** Indexed by IncrementalAlterConfigs operation: set, delete, append, subtract. */
 const OPERATORS = ['=', '=', '+=', '-=']
 const DELETE = 1
 const RESOURCE_KINDS: ReadonlyMap<number, string> = new Map([

@@ -1,4 +1,4 @@
-// Metadata: the nodes, under the addresses of the listener that was asked, and topics with their partitions' leaders.
+// Metadata: the nodes with their addresses on the client's listener, and the topics with their partition leaders.
 
 import type { TopicImage } from '../../controller/metadata/metadata-image.ts'
 import { topicNameProblem } from '../../controller/topic-names.ts'
@@ -51,7 +51,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     )
   }
 
-  /** The connection's next requests need not wait for it. */
+  /** Waits briefly for leader elections before responding, without blocking the connection's next requests. */
   #whenLed(answer: () => Response): Handled<Response> {
     const led = this.#led(answer)
     if (!(led instanceof Promise)) return led
@@ -71,7 +71,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     return { ...this.#respond(context, request, topics), errorCode: error }
   }
 
-  /** Names that do not exist and are to be created; of those that the requester may know. */
+  /** The requested topics that do not exist and are candidates for auto-creation. Only those that the client may describe. */
   #missing(context: RequestContext, request: Request, topics: readonly TopicAsked[]): string[] {
     const { config, controller } = this.services
     if (!request.allowAutoTopicCreation || !config['auto.create.topics.enable']) return []
@@ -91,7 +91,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     return authorizer.allows(context, AclOperation.describe, AclResource.topic, topic)
   }
 
-  /** Those that the requester may create. */
+  /** The missing topics that the client is authorized to create. */
   #creatable(context: RequestContext, missing: readonly string[]): readonly string[] {
     const { authorizer } = this.services
     const { create } = AclOperation
@@ -99,7 +99,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     return missing.filter((name) => authorizer.allows(context, create, AclResource.topic, name))
   }
 
-  /** Resolves with the errors by name once the topics exist and can be led, or cannot be created. */
+  /** Auto-creates the topics and waits until they are open. Resolves with the errors by topic name. */
   async #create(
     context: RequestContext,
     names: readonly string[],
@@ -113,7 +113,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     logChange(this.services, context, 'topicsAutoCreated', asked)
     for (const { name, errorCode } of results) {
       if (errorCode === ErrorCode.INVALID_TOPIC_EXCEPTION) errors.set(name, errorCode)
-      // Whatever else kept it from being created now may not next time; clients ask again on this.
+      // Any other failure may be transient, so return an error that clients retry.
       else if (errorCode !== ErrorCode.NONE) errors.set(name, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     }
     await untilOpen(this.services, names)
@@ -186,7 +186,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
   }
 }
 
-/** Those that are missing, and that the requester may not create. */
+/** Authorization errors for the missing topics that the client may not create. */
 function refusalsOf(missing: readonly string[], creatable: readonly string[]): ReadonlyMap<string, ErrorCode> {
   if (missing.length === creatable.length) return new Map()
   const may = new Set(creatable)
@@ -198,7 +198,7 @@ function refused(name: string | null, topicId: string, errorCode: ErrorCode): To
   return { errorCode, name, topicId, isInternal: false, partitions: [] }
 }
 
-/** As Kafka: a name that no topic can have is told apart from one that does not exist. */
+/** As in Kafka, an invalid topic name gets a different error from an unknown one. */
 function unknownName(name: string): ErrorCode {
   return topicNameProblem(name) === undefined ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.INVALID_TOPIC_EXCEPTION
 }

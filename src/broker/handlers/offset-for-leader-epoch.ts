@@ -1,4 +1,4 @@
-// OffsetForLeaderEpoch: where an epoch ends in the log, so that a client finds out whether its own log split off (KIP-320).
+// OffsetForLeaderEpoch: returns the end offset of a leader epoch, so that a client can detect log truncation (KIP-320).
 
 import type { Partition } from '../../partition/partition.ts'
 import type { ErrorCode } from '../../protocol/error-codes.ts'
@@ -20,7 +20,7 @@ export class OffsetForLeaderEpochHandler extends BrokerHandler<Request, Response
   readonly notes = 'Chronik serves this API only to clients, not to Kafka brokers.'
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
-    // Kafka's own nodes ask so, too: a right on the cluster stands for one on each topic.
+    // Kafka brokers send this request too, so ClusterAction on the cluster replaces Describe on each topic.
     const isNode = allowsOnCluster(quietly(this.services.authorizer), context, AclOperation.clusterAction)
     const find = (name: AskedPartition) =>
       findPartition(this.services, context, isNode ? undefined : AclOperation.describe, name)

@@ -10,7 +10,7 @@ import type { RequestContext } from '../handler.ts'
 const AUDITED_PER_RUN = 10
 /** A pause this long ends a run. */
 const PAUSE_MS = 60_000
-/** Over all runs. Beyond this the longest-idle run is forgotten, so its next commit is audited again. */
+/** The limit over all runs. Beyond it the longest-idle run is evicted, so its next commit is audited again. */
 const OFFSETS_MAX = 100_000
 const RUNS_MAX = 10_000
 
@@ -23,9 +23,9 @@ interface Run {
 
 export class OutsideCommits {
   readonly #clock: Clock
-  /** The most recently active last. */
+  /** Ordered from least to most recently active. */
   readonly #runs = new Map<string, Run>()
-  /** All requests of a connection share their `onConnectionClosed`. */
+  /** Connection ids, keyed by the `onConnectionClosed` function that all requests of a connection share. */
   readonly #connections = new WeakMap<object, number>()
   #nextConnection = 0
   #offsets = 0
@@ -34,7 +34,7 @@ export class OutsideCommits {
     this.#clock = clock
   }
 
-  /** `last`: this commit is audited, and the routine ones after it are not. */
+  /** Records a commit and decides whether to audit it. `last` means audit this one, but not the routine ones that follow. */
   note(
     { onConnectionClosed }: RequestContext,
     groupId: string,

@@ -1,4 +1,4 @@
-// Transactional Produce, Fetch, ListOffsets and DescribeProducers over a connection, with a coordinator that the test answers for.
+// Transactional Produce, Fetch, ListOffsets and DescribeProducers over a connection, with a stub transaction coordinator.
 
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
@@ -67,7 +67,7 @@ test('pipelined batches wait for one join and not for each commit; the marker wa
   assert.deepEqual([offset, lag], [4, 0])
 })
 
-test('a failed join gets the code that the version knows, and a batch without an id is unauthorized', async (t) => {
+test('a failed join gets an error that the version knows; a batch without a transactional id is unauthorized', async (t) => {
   let errorCode: ErrorCode = ErrorCode.TRANSACTION_ABORTABLE
   const { joins, send, partition } = await opened(t, () => Promise.resolve({ kind: 'refused', errorCode }))
   assert.equal((await send(11, 0)).errorCode, ErrorCode.TRANSACTION_ABORTABLE)

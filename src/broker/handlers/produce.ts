@@ -1,4 +1,4 @@
-// Produce: appends one record batch per partition and answers when it is committed.
+// Produce: appends one record batch per partition, and responds once it is committed.
 
 import { QuietLog } from '../../env/quiet-log.ts'
 import { errorMessage, ErrorCode } from '../../protocol/error-codes.ts'

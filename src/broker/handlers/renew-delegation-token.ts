@@ -1,4 +1,4 @@
-// RenewDelegationToken: a token is good for longer, but never beyond its greatest age (KIP-48).
+// RenewDelegationToken: extends a token's expiry time, up to its maximum lifetime (KIP-48).
 
 import type { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'

@@ -1,4 +1,4 @@
-// SaslAuthenticate: a token of the client's login, answered with the server's.
+// SaslAuthenticate: takes a SASL token from the client and responds with the server's.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'

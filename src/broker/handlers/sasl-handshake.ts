@@ -1,4 +1,4 @@
-// SaslHandshake: the client says by which mechanism it logs in, and hears which there are.
+// SaslHandshake: the client selects a SASL mechanism, and gets the list of enabled ones.
 
 import { SASL_MECHANISMS } from '../../base/config/login-configs.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'

@@ -84,7 +84,7 @@ test('consumers share a partition, and only the holder of a lock acknowledges', 
   })
 })
 
-test('an acknowledgement waits for its commit, and holds up no other consumer', async (t) => {
+test('an acknowledgement waits for its commit, and blocks no other consumer', async (t) => {
   const { send, member, stateLog } = await queue(t)
   const [one, two] = [await member('one'), await member('two')]
   for (const each of [one, two]) await each.fetch(AT_ONCE)
@@ -136,7 +136,7 @@ test('sessions check their epoch, and are limited', async (t) => {
   assert.equal((await two.fetch({ ...AT_ONCE, shareSessionEpoch: 0 })).error, 'SHARE_SESSION_LIMIT_REACHED')
 })
 
-test('a new leader epoch ends the locks and keeps the acceptances; a reset fences the leader', async (t) => {
+test('a new leader epoch releases locks and keeps accepted records; a reset fences the leader', async (t) => {
   const { send, member, log, reset } = await queue(t)
   await send('a', 'b', 'c')
   const one = await member('one')
@@ -154,7 +154,7 @@ test('a new leader epoch ends the locks and keeps the acceptances; a reset fence
   assert.equal(await (await member('two')).acquire(), '0-2#1')
 })
 
-test('the start offset passes what the log start has passed', async (t) => {
+test('the start offset advances with the log start offset', async (t) => {
   const { send, member, log, figures, reset } = await queue(t)
   await send('a', 'b', 'c')
   await reset(2, 0)
@@ -218,7 +218,7 @@ test('a leader that cannot confirm its leadership delivers nothing', async (t) =
   assert.partialDeepStrictEqual(await one.fetch(), { error: 'NOT_LEADER_OR_FOLLOWER', acquired: '' })
 })
 
-test('`by_duration` starts at the first record that is young enough', async (t) => {
+test('`by_duration` starts at the first record within the duration', async (t) => {
   const { rig, send, member } = await queue(t, { 'share.auto.offset.reset': 'by_duration:PT1H' })
   await send('old')
   const young = buildBatch([{ key: null, value: null, timestampMs: rig.env.clock.nowMs() }])
@@ -240,7 +240,7 @@ test('a forgotten partition stays in memory only while the member holds locks in
   assert.equal((await long.fetch(AT_ONCE)).error, 'INVALID_REQUEST')
 })
 
-test('naming a dead-letter topic needs the right to write to it', async (t) => {
+test('setting a dead-letter topic needs Write on it', async (t) => {
   const { authorizer, client } = await accessRig(t)
   authorizer.may = (operation, resource, name) =>
     resource === AclResource.group || (operation === AclOperation.write && name === 'dlq.mine')

@@ -1,4 +1,4 @@
-// ShareFetch and ShareAcknowledge: share consumers acquire records from a partition's leader, and say what became of them (KIP-932).
+// ShareFetch and ShareAcknowledge: share consumers acquire records from a partition's leader and acknowledge them (KIP-932).
 
 import { Level } from '../../base/format-level.ts'
 import { levelOf } from '../../controller/metadata/metadata-image.ts'
@@ -23,7 +23,7 @@ import { findPartition } from './find-partition.ts'
 
 type FetchRequest = RequestOf<typeof shareFetch>
 type FetchResponse = ResponseInputOf<typeof shareFetch> & {
-  /** Gives back the memory that holds the records. */
+  /** Releases the buffers that hold the records. */
   readonly release?: () => void
 }
 type AcknowledgeRequest = RequestOf<typeof shareAcknowledge>
@@ -124,7 +124,7 @@ export class ShareAcknowledgeHandler extends BrokerHandler<AcknowledgeRequest, A
   }
 }
 
-/** The checks of the whole request, in Kafka's order. */
+/** Runs the request-level checks in Kafka's order, and returns the member or the first error. */
 function identify(
   { controller, authorizer }: Services,
   context: RequestContext,
@@ -153,7 +153,8 @@ function callerOf(services: Services, context: RequestContext, { groupId }: Memb
     principal: principalText(context.principal),
     access: ({ topicId, partition: index }) => {
       if (topicId === ZERO_UUID) return ErrorCode.UNKNOWN_TOPIC_ID
-      // A long poll may outlast the ACL of its group. Clients expect only this code for a partition; their next request is refused whole.
+      // The group's ACL may be revoked during a long poll. Clients expect only this code for a partition; their next request fails as
+      // a whole.
       const isRevoked =
         services.controller.image.accessRules !== accessRules &&
         !services.authorizer.allows(context, AclOperation.read, AclResource.group, groupId)
@@ -166,7 +167,7 @@ function callerOf(services: Services, context: RequestContext, { groupId }: Memb
   }
 }
 
-/** The connection stays readable meanwhile, so its loss releases the member's records at once. */
+/** Keeps the connection reading while the request waits, so that a disconnect releases the member's records at once. */
 function accepted<Response>(response: Promise<Response>): Accepted<Response> {
   return new Accepted((complete, fail) => void response.then(complete, fail))
 }

@@ -1,4 +1,4 @@
-// One topic as Metadata and DescribeTopicPartitions tell of it.
+// Describes a topic's partitions for Metadata and DescribeTopicPartitions.
 
 import type { TopicImage } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -11,13 +11,13 @@ export interface PartitionDescription {
   readonly leaderEpoch: number
   readonly replicaNodes: readonly number[]
   readonly isrNodes: readonly number[]
-  /** Replicas on nodes that have no listener of the name asked on. */
+  /** Replicas on nodes that are down or lack the client's listener. */
   readonly offlineReplicas: readonly number[]
 }
 
 export interface DescribedOn {
   readonly listener: string
-  /** What is said of a leader that has no such listener: Metadata before v6 does not know LISTENER_NOT_FOUND. */
+  /** The error for a leader that lacks the listener. Metadata before v6 does not know LISTENER_NOT_FOUND. */
   readonly unreachable?: ErrorCode
 }
 

@@ -19,7 +19,7 @@ import { forAllowed } from './allowed.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { groupRequestContext } from './group-apis.ts'
 
-/** Java clients that send older versions take COORDINATOR_LOAD_IN_PROGRESS for fatal (KAFKA-7296). */
+/** Java clients that send older versions treat COORDINATOR_LOAD_IN_PROGRESS as fatal (KAFKA-7296). */
 const LOAD_IN_PROGRESS_SINCE = 2
 
 const { read, write } = AclOperation

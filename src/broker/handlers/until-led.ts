@@ -1,5 +1,5 @@
-// Clients ask for metadata in the moment in which a leader dies. Who hears that nobody leads asks again a tenth of a second later, or
-// much later, when the next leader has long been there: so the answer waits for the election, where there can be one.
+// Clients request metadata just as a leader dies. A client that is told there is no leader backs off for 100 ms or more, far longer
+// than an election takes. So the response waits for the election, if one is possible.
 
 import { VoterSet } from '../../base/voter-set.ts'
 import { membershipOf } from '../../controller/reassignment/membership.ts'
@@ -8,7 +8,7 @@ import type { Services } from '../services.ts'
 import { poll } from '../../env/retry.ts'
 import type { PartitionDescription } from './topic-description.ts'
 
-/** An election takes some 30 ms. Longer, and the client does better to go on with what has a leader. */
+/** An election takes about 30 ms. After this limit, the client is better off continuing with the partitions that have a leader. */
 const ELECTION_MS_MAX = 200
 const LOOK_EVERY_MS = 5
 
@@ -19,7 +19,10 @@ interface TopicDescription {
   readonly partitions: readonly Described[]
 }
 
-/** Tells whether all have a leader that lack one now, though a majority of their voters are up; undefined: none is of that kind. */
+/**
+ * Finds the leaderless partitions that have a quorum of live voters. Returns a predicate that is true once they all have a leader, or
+ * undefined if there are none.
+ */
 export function electionsOf(
   { cluster, controller }: Pick<Services, 'cluster' | 'controller'>,
   topics: readonly TopicDescription[],
@@ -46,7 +49,7 @@ export function electionsOf(
   }
 }
 
-/** Resolves when they are over, or should be. */
+/** Polls until `over` returns true, for at most `ELECTION_MS_MAX`. */
 export async function untilOver({ env }: Pick<Services, 'env'>, over: () => boolean) {
   await poll(env, { delay: LOOK_EVERY_MS, timeoutMs: ELECTION_MS_MAX }, over)
 }

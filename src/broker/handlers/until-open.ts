@@ -1,12 +1,12 @@
-// What names partitions to a client waits until those of this node can be used, so that the client's next request need not be
-// refused; a disk that does not answer must not keep the answer back for ever.
+// Delays a response that names new partitions until this node has opened its replicas, so that the client's next request is not
+// rejected. The wait is bounded, so that a hung disk cannot block the response for ever.
 
 import type { Services } from '../services.ts'
 import { withTimeout } from './with-timeout.ts'
 
 const OPENING_MS_MAX = 5_000
 
-/** Resolves when the topics' partitions here are open or failed to open for now, or after the client's patience. */
+/** Resolves once the topics' local partitions are open or have failed to open for now, or when the timeout expires. */
 export function untilOpen(
   { deadlines, partitions }: Pick<Services, 'deadlines' | 'partitions'>,
   topics: readonly string[],

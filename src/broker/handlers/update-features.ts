@@ -1,4 +1,4 @@
-// UpdateFeatures: raises the level of formats that the cluster writes, `chronik.version` (KIP-584); `kafka-features` does it so.
+// UpdateFeatures: raises the cluster's feature level, `chronik.version` (KIP-584). Used by `kafka-features`.
 
 import { KNOWN_LEVELS } from '../../base/format-level.ts'
 import type { ErrorCode } from '../../protocol/error-codes.ts'
@@ -45,7 +45,7 @@ export class UpdateFeaturesHandler implements ApiHandler<Request, Response> {
   }
 }
 
-/** All or none are done, so each has the same result. */
+/** The updates are atomic, so each has the same result. */
 function answer({ featureUpdates }: Request, errorCode: ErrorCode, errorMessage: string | null): Response {
   const results = featureUpdates.map(({ feature }) => ({ feature, errorCode, errorMessage }))
   return { throttleTimeMs: 0, errorCode, errorMessage, results }

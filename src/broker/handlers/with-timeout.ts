@@ -1,4 +1,4 @@
-// The client's patience with something that goes on all the same.
+// Request timeouts. The operation itself continues after its timeout.
 
 import type { Deadlines } from '../deadlines.ts'
 
@@ -18,8 +18,8 @@ export function withTimeout<T, Late = T>(
 const LOCAL_WAIT_MS_MIN = 5_000
 
 /**
- * In Kafka, a request's timeout bounds only the wait for followers: what the leader does alone succeeds even with a timeout of 0. Here that
- * work includes an fsync, which must get its time.
+ * In Kafka, a request's timeout bounds only the wait for followers, so local work succeeds even with a timeout of 0. Here local work
+ * includes an fsync, so it gets a minimum timeout.
  */
 export function localWaitMs(timeoutMs: number): number {
   return Math.max(timeoutMs, LOCAL_WAIT_MS_MIN)

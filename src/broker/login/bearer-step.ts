@@ -1,4 +1,4 @@
-// A login with a token of an identity provider (OAUTHBEARER).
+// SASL/OAUTHBEARER: authentication with a token from an identity provider.
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { readBearerToken } from '../../security/sasl/bearer.ts'

@@ -1,4 +1,4 @@
-// SASL as each listener is configured: its own settings over the node's, and the keys of its own identity provider.
+// Per-listener SASL state: the listener's settings, which override the node's, and the keys of its identity provider.
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { listenerSaslConfigs } from '../../base/config/listener-configs.ts'
@@ -7,7 +7,7 @@ import { FailedLogins } from '../../security/audit.ts'
 import { TokenKeys, type TokenKeysEnv } from './token-keys.ts'
 
 export interface ListenerSasl {
-  /** With a mechanism, also what is set for that mechanism alone. */
+  /** The listener's configs, including the overrides for `mechanism` if given. */
   readonly configs: (mechanism?: string) => BrokerConfigs
   readonly tokenKeys: TokenKeys
   readonly failedLogins: FailedLogins

@@ -1,4 +1,4 @@
-// What stands between a connection and the dispatcher until the client has logged in. Nothing but what a login takes is decoded before.
+// Sits between a connection and the dispatcher. Until the client has authenticated, only ApiVersions and SASL requests are decoded.
 
 import { API_KEYS, apiInfo } from '../../protocol/api-keys.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -18,7 +18,7 @@ export class LoginGate implements RequestTaker {
   readonly #dispatcher: RequestTaker
   readonly #bytesMax: number
 
-  /** `bytesMax`: of a request before the login. */
+  /** `bytesMax` limits the size of a request before authentication. */
   constructor(options: { readonly login: Login; readonly dispatcher: RequestTaker; readonly bytesMax: number }) {
     this.#login = options.login
     this.#dispatcher = options.dispatcher
@@ -62,7 +62,7 @@ export class LoginGate implements RequestTaker {
   }
 }
 
-/** As a request before SaslAuthenticate had one: the token with its size, or the end. */
+/** The reply in the format that predates SaslAuthenticate: a size-prefixed token, or a disconnect on failure. */
 function bareAnswer(answer: TokenAnswer | undefined): Answer {
   if (answer?.errorCode !== ErrorCode.NONE) {
     return { kind: 'close', chunks: [], bytes: 0, throttleMs: 0 }

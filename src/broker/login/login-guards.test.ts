@@ -1,4 +1,4 @@
-// What keeps a connection from more than its login shows: each guard by itself, with one case that only it refuses.
+// Tests each authentication guard in isolation, with a case that only that guard rejects.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -69,7 +69,7 @@ function world() {
 
 const alice = plainToken({ user: 'alice', password: 'a' })
 
-test('before the login, the dispatcher hears of nothing but what a login takes', async () => {
+test('before authentication, only the requests needed for it reach the dispatcher', async () => {
   const { login, begin, show } = world()
   const started: number[] = []
   const dispatcher: RequestTaker = {
@@ -95,7 +95,7 @@ test('before the login, the dispatcher hears of nothing but what a login takes',
   assert.deepEqual(started, [APIS.Metadata.key])
 })
 
-test('a login is renewed in the same way alone', async () => {
+test('re-authentication must use the same mechanism and framed tokens', async () => {
   for (const [mechanism, bare] of [
     [MECHANISM, false],
     ['PLAIN', true],
@@ -107,7 +107,7 @@ test('a login is renewed in the same way alone', async () => {
   }
 })
 
-test('the node does as much for a user as for a name that nobody has', async () => {
+test('the node does the same work for a known and an unknown user', async () => {
   for (const user of ['alice', 'nobody']) {
     const { begin, show, decoysMade } = world()
     await begin(MECHANISM)
@@ -116,7 +116,7 @@ test('the node does as much for a user as for a name that nobody has', async () 
   }
 })
 
-test('a password that changes during the login lets nobody in', async () => {
+test('authentication fails if the password changes during it', async () => {
   for (const after of [userWith('b'), undefined]) {
     const { known, begin, show } = world()
     const client = new ScramClient({ mechanism: MECHANISM, user: 'alice', password: 'a', nonce: 'n' })
@@ -129,7 +129,7 @@ test('a password that changes during the login lets nobody in', async () => {
   }
 })
 
-test('who shows a token acts under its name alone', async () => {
+test("a client with a token can act only as the token's user", async () => {
   for (const [name, error] of [
     ['orders', ErrorCode.NONE],
     ['admin', ErrorCode.SASL_AUTHENTICATION_FAILED],
@@ -142,7 +142,7 @@ test('who shows a token acts under its name alone', async () => {
   }
 })
 
-test('a defect ends one connection, and the log has it', async () => {
+test('an internal error closes one connection and is logged', async () => {
   const { lines, login, passwords, begin, show } = world()
   passwords.check = () => Promise.reject(new Error('nobody thought of it'))
   await begin('PLAIN')

@@ -1,4 +1,4 @@
-// Logins over real connections: who is let in, who is not, and that nothing is served before.
+// SASL over real connections: who is accepted, who is rejected, and that nothing is served before authentication.
 
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
@@ -43,7 +43,7 @@ async function loginRig(t: TestContext, configs: Readonly<Record<string, string>
   return { rig, authorizer, open, address }
 }
 
-/** An identity provider, and the settings by which a node takes its tokens. */
+/** An identity provider, and the settings that make a node accept its tokens. */
 async function providerRig(t: TestContext) {
   const folder = temporaryFolder('keys', t)
   const path = join(folder, 'keys.json')
@@ -59,7 +59,7 @@ async function providerRig(t: TestContext) {
 
 const topics = { topics: [{ name: 'x' }], allowAutoTopicCreation: false }
 
-test('each mechanism lets in who knows the password, as that user', async (t) => {
+test('each mechanism authenticates a user with the right password', async (t) => {
   const { authorizer, open } = await loginRig(t)
   for (const mechanism of LOGIN_MECHANISMS) {
     for (let round = 0; round < 2; round++) {
@@ -72,7 +72,7 @@ test('each mechanism lets in who knows the password, as that user', async (t) =>
   }
 })
 
-test('whatever is wrong, the answer is the same, and comes late', async (t) => {
+test('every authentication failure gets the same delayed response', async (t) => {
   const { rig, open } = await loginRig(t)
   for (const mechanism of LOGIN_MECHANISMS) {
     const answers = new Set<string>()
@@ -94,7 +94,7 @@ test('whatever is wrong, the answer is the same, and comes late', async (t) => {
   assert.doesNotMatch(said, /wonder/)
 })
 
-test('a user that is removed, or has another password, is not let in as before', async (t) => {
+test('old credentials fail after the user is deleted or the password changes', async (t) => {
   const { rig, open } = await loginRig(t)
   const logIns = (password: string) =>
     Promise.all(
@@ -114,14 +114,14 @@ test('a user that is removed, or has another password, is not let in as before',
   assert.deepEqual(await logIns('other'), [false, false, false])
 })
 
-test('before the login nothing else is answered, nor afterwards on a listener without one', async (t) => {
+test('other requests are not served before authentication, nor SASL requests on a listener without SASL', async (t) => {
   const { rig } = await loginRig(t)
   for (const early of ['Metadata', 'Produce', 'Fetch', 'AlterUserScramCredentials'] as const) {
     const client = await rig.connect(LISTENER)
     const version = APIS[early].maxVersion
     const versions = await client.send(APIS.ApiVersions, 3, { clientSoftwareName: 'a', clientSoftwareVersion: '1' })
     assert.ok(versions.apiKeys.some(({ apiKey }) => apiKey === APIS.SaslHandshake.key))
-    // Not even its form is looked at.
+    // The request body is not even parsed.
     client.write(Buffer.from([0, 0, 0, 12, 0, APIS[early].key, 0, version, 0, 0, 0, 1, 255, 255, 0, 0]))
     await client.closed
   }
@@ -141,7 +141,7 @@ test('before the login nothing else is answered, nor afterwards on a listener wi
   assert.equal(pointless.errorCode, ErrorCode.ILLEGAL_SASL_STATE)
 })
 
-test('a request that is too large for a login is refused once its size is known', async (t) => {
+test('an oversized request before authentication is rejected as soon as its size is known', async (t) => {
   const { rig } = await loginRig(t, { 'sasl.server.max.receive.size': '1000' })
   const client = await rig.connect(LISTENER)
   client.write(Buffer.from([0, 0, 3, 0xe9, 0, 17, 0, 1]))
@@ -151,7 +151,7 @@ test('a request that is too large for a login is refused once its size is known'
   await large.closed
 })
 
-/** Frames without anything around them. */
+/** Size-prefixed frames without Kafka headers. */
 function bareFrames(connection: Connection) {
   const frames = new FrameSplitter({ frameBytesMax: 10_000 })
   const got: Uint8Array[] = []
@@ -188,7 +188,7 @@ const handshake = (mechanism: string): Buffer =>
   Buffer.concat([Buffer.from([0, 17, 0, 0, 0, 0, 0, 7, 255, 255, 0, mechanism.length]), Buffer.from(mechanism)])
 const metadataOfNothing = Buffer.from([0, 3, 0, 1, 0, 0, 0, 8, 255, 255, 0, 0, 0, 0])
 
-test('after the handshake of version 0, bare tokens do', async (t) => {
+test('raw SASL tokens work after a version 0 handshake', async (t) => {
   const { rig, address } = await loginRig(t)
   const connect = async () => {
     const connection = await rig.env.network.connect(address)
@@ -214,7 +214,7 @@ test('after the handshake of version 0, bare tokens do', async (t) => {
   assert.equal(await wrong(plainToken({ user: 'alice', password: 'x' })), undefined)
 })
 
-test('whatever strangers send for a token, they are refused and nothing else happens', async (t) => {
+test('arbitrary tokens from unauthenticated clients are rejected without side effects', async (t) => {
   const { configs } = await providerRig(t)
   const { rig, address } = await loginRig(t, configs)
   const part = (json: string): string => Buffer.from(json).toString('base64url')
@@ -236,7 +236,7 @@ test('whatever strangers send for a token, they are refused and nothing else hap
   assert.doesNotMatch(JSON.stringify(rig.log.lines), /defect|unexpectedly/)
 })
 
-test('a login that ends sometime is renewed on the same connection, by the same user', async (t) => {
+test('an expiring session is re-authenticated on the same connection, by the same user', async (t) => {
   const { rig } = await loginRig(t, { 'connections.max.reauth.ms': '60000' })
   await rig.controller.alterUsers(passwordOf('bob', 'b'))
   const client = await rig.connect(LISTENER)
@@ -264,7 +264,7 @@ test('a client that does not re-authenticate is disconnected at its next request
   await assert.rejects(client.send(APIS.Metadata, 12, topics), /closed/)
 })
 
-test('a login by a token holds as long as the token', async (t) => {
+test('a session that authenticated with a token lasts as long as the token', async (t) => {
   const { provider, configs } = await providerRig(t)
   const { rig, authorizer } = await loginRig(t, configs)
   const client = await rig.connect(LISTENER)

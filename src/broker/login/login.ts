@@ -1,7 +1,7 @@
-// The login of one connection, from its handshake to a principal. What went wrong is told to the log alone: whoever fails hears the same,
-// after the same time.
+// The SASL state machine of one connection, from handshake to principal. The reason for a failure is only logged: every failing
+// client gets the same error after the same delay.
 //
-//   handshake → tokens → done        and with `connections.max.reauth.ms` again, as often as the client likes
+//   handshake → tokens → done        (with `connections.max.reauth.ms`, the client may repeat this any number of times)
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { stackOfError } from '../../base/error-text.ts'
@@ -27,7 +27,7 @@ export type Mechanism = 'PLAIN' | 'OAUTHBEARER' | ScramMechanism
 
 export interface LoginServices {
   readonly env: { readonly clock: Clock; readonly timers: Timers; readonly random: Random }
-  /** Of the listener; with a mechanism, also what is set for that one alone. */
+  /** The listener's configs, including the overrides for `mechanism` if given. */
   readonly configs: (mechanism?: Mechanism) => BrokerConfigs
   readonly users: () => KnownUsers & Pick<MetadataImage, 'delegationTokens'>
   readonly passwords: PasswordChecks
@@ -41,9 +41,9 @@ export interface LoginServices {
 export interface LoginOptions extends LoginServices {
   readonly listener: string
   readonly clientHost: string
-  /** Every time that the client has shown who it is. */
+  /** Called after each successful authentication or re-authentication. */
   readonly onDone: (principal: Principal) => void
-  /** The connection is to end once what was asked is answered, which is later. */
+  /** Called after a failure. The connection must close once the pending response has been sent. */
   readonly onRefused: () => void
 }
 
@@ -51,7 +51,7 @@ export interface TokenAnswer {
   readonly errorCode: ErrorCode
   readonly errorMessage: string | null
   readonly token: Uint8Array
-  /** 0: as long as the connection. */
+  /** 0 if the session lasts as long as the connection. */
   readonly sessionLifetimeMs: number
 }
 
@@ -60,7 +60,7 @@ type State =
   | {
       readonly kind: 'tokens'
       readonly mechanism: Mechanism
-      /** They come and go without requests and answers around them. */
+      /** True if tokens are sent raw, without SaslAuthenticate framing. */
       readonly bare: boolean
       readonly scram: ScramServer | undefined
     }
@@ -70,7 +70,7 @@ type State =
 type Shown = Omit<Proven, 'kind' | 'token'>
 
 const TOKEN_IS_GONE = { kind: 'refused', why: 'the delegation token has expired' } as const
-/** RFC 4422 has them so. */
+/** The syntax of mechanism names in RFC 4422. */
 const MECHANISM_NAME = /^[A-Z0-9_-]{1,20}$/
 const NONCE_BYTES = 24
 const FAILED = 'Authentication failed: the user, the password or the token is wrong.'
@@ -80,10 +80,10 @@ export class Login {
   #state: State = { kind: 'before' }
   #principal: Principal | undefined
   #mechanism: Mechanism | undefined
-  /** The user that the client says it is, if that user exists: another name may be a password in the wrong field. */
+  /** The claimed user name, for the log. Kept only if that user exists, since an unknown name may be a password in the wrong field. */
   #claimed: string | undefined
   #expiresMs = Infinity
-  /** Whether what was shown would still let in. */
+  /** Returns whether the credential that the client presented is still valid. */
   #counts = (): boolean => true
 
   constructor(options: LoginOptions) {
@@ -94,19 +94,19 @@ export class Login {
     return this.#principal !== undefined
   }
 
-  /** It holds for a time, and then takes another one. */
+  /** True if the session expires, so that the client must re-authenticate. */
   get endsSometime(): boolean {
     return this.#expiresMs !== Infinity
   }
 
-  /** The login held for so long, and no longer. */
+  /** True once the session's lifetime has ended. */
   get isExpired(): boolean {
     if (this.#options.env.clock.monotonicMs() >= this.#expiresMs) return true
-    // It may end earlier than it was to.
+    // A delegation token may be expired early.
     return this.#principal?.isByToken === true && !this.#counts()
   }
 
-  /** Who came in so and could not any more: the user or the delegation token was removed, or the password changed. */
+  /** The principal, if its user or delegation token has been deleted or its password has changed. Otherwise undefined. */
   get revoked(): Principal | undefined {
     return this.#counts() ? undefined : this.#principal
   }
@@ -115,7 +115,7 @@ export class Login {
     return this.#state.kind === 'tokens' && this.#state.bare
   }
 
-  /** `bare`: the client goes on with bare tokens. */
+  /** Handles SaslHandshake. `bare` is true if raw tokens follow (version 0). */
   async handshake(
     name: string,
     { bare }: { readonly bare: boolean },
@@ -139,13 +139,13 @@ export class Login {
     return { errorCode: ErrorCode.NONE, mechanisms }
   }
 
-  /** Undefined: nobody has looked at the token. The connection ends without an answer, which clients take for a reason to come again. */
+  /** Returns undefined if the token could not be checked. The connection then closes without a response, which makes clients retry. */
   async authenticate(token: Uint8Array): Promise<TokenAnswer | undefined> {
     const begunMs = this.#options.env.clock.monotonicMs()
     try {
       return await this.#authenticate(token, begunMs)
     } catch (error) {
-      // Strangers send tokens: what nobody thought of must not end more than their connection.
+      // Tokens are untrusted input, so an unexpected error must affect only this connection.
       const cause = stackOfError(error)
       this.#options.quietLog.warn('SASL authentication failed unexpectedly; please report this', { cause })
       await this.#refuse('an internal error', begunMs)
@@ -172,7 +172,7 @@ export class Login {
     this.#mechanism = state.mechanism
     const isByToken = step.isByToken === true ? { isByToken: true as const } : {}
     this.#principal = { type: 'User', name: step.user, ...isByToken }
-    // Clients count from the answer.
+    // Clients measure the session lifetime from the response.
     this.#expiresMs = this.#options.env.clock.monotonicMs() + (lifetimeMs ?? Infinity)
     this.#counts = step.counts ?? (() => true)
     this.#options.onDone(this.#principal)
@@ -183,7 +183,7 @@ export class Login {
     return { errorCode: ErrorCode.NONE, errorMessage: null, token, sessionLifetimeMs }
   }
 
-  /** Until the configured time is over or the token ends, whichever comes first; undefined: as long as the connection. */
+  /** The time until the configured re-authentication or the token's expiry, whichever is first. Undefined if unlimited. */
   #lifetimeMsOf({ expiresMs = Infinity }: Proven, mechanism: Mechanism): number | undefined {
     const { configs, env } = this.#options
     const configuredMs = configs(mechanism)['connections.max.reauth.ms']
@@ -194,7 +194,7 @@ export class Login {
     return leftMs === Infinity ? undefined : leftMs
   }
 
-  /** Why it can't be this user; undefined: it can. */
+  /** Returns the reason to reject a client whose credentials were verified, or undefined to accept it. */
   #takenFor({ user, counts }: Proven): string | undefined {
     if (this.#principal !== undefined && this.#principal.name !== user) {
       return 'the client re-authenticated as another user'
@@ -234,7 +234,7 @@ export class Login {
     return { user, counts: () => countsStill(credential, users().users.get(user)) }
   }
 
-  /** Undefined: there is none any more. */
+  /** Returns undefined if the delegation token was deleted or has expired. */
   #byToken(id: string): Shown | undefined {
     const { users, env } = this.#options
     const known = (): DelegationToken | undefined => {
@@ -254,8 +254,8 @@ export class Login {
       nonce: Buffer.from(env.random.bytes(NONCE_BYTES)).toString('base64url'),
       credentialOf: ({ user, isToken }) => {
         if (!isToken) this.#claim(user)
-        // Made also for who is there: else the time of the answer would tell strangers who that is. Nor may the salt tell it, were an id
-        // asked for that is the name of a user.
+        // Compute the decoy for existing users too, so that response time does not reveal which users exist. A token id gets a
+        // different decoy, so that sending a user name as a token id does not reveal this through the salt.
         const decoy = decoyFor(users(), mechanism, isToken ? `\0${user}` : user)
         const known = isToken ? tokenSecrets.credentialOf(mechanism, user) : users().users.get(user)?.get(mechanism)
         return known ?? decoy
@@ -263,7 +263,7 @@ export class Login {
     })
   }
 
-  /** Resolves when it may be answered, counted from when the request began to be looked at. */
+  /** Records a failure, and resolves once the failed-authentication delay has elapsed since `begunMs`. */
   async #refuse(reason: string, begunMs: number, mechanism?: string): Promise<void> {
     const { env, configs, quietLog, failedLogins, listener, clientHost, onRefused } = this.#options
     this.#state = { kind: 'refused' }

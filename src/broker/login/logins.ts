@@ -1,4 +1,4 @@
-// What the listeners of a node need to let clients log in.
+// Creates the SASL state for a listener's connections.
 
 import type { Dispatcher } from '../dispatcher.ts'
 import { Login, type LoginOptions, type LoginServices } from './login.ts'
@@ -9,7 +9,7 @@ export interface BegunLogin {
   readonly gate: LoginGate
 }
 
-/** For each connection that asks for a login. */
+/** Called for each new connection on a SASL listener. */
 export type BeginLogin = (of: Pick<LoginOptions, 'listener' | 'clientHost' | 'onDone' | 'onRefused'>) => BegunLogin
 
 export function loginsOf(services: LoginServices, dispatcher: Dispatcher): BeginLogin {

@@ -1,4 +1,4 @@
-// Passwords are checked one after the other, and whoever does not get a turn is told nothing wrong.
+// Passwords are checked one at a time, and a client whose check is dropped is not told that its password is wrong.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import { PasswordChecks } from './password-checks.ts'
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
-test('all who wait with the password that was right get in with the first; those who are too many come again', async () => {
+test('all waiters with the verified password succeed with the first one; excess clients must retry', async () => {
   const { clock, random } = nodeEnv()
   const timers = new FakeClock()
   const known = { users: new Map([['alice', userWith('a')]]), decoySeed: undefined }
@@ -34,14 +34,14 @@ test('all who wait with the password that was right get in with the first; those
   assert.deepEqual(verdicts, { unchecked: 5, right: 999, wrong: 1 })
 })
 
-test('whoever tries many passwords keeps no other client waiting, and locks none out', async () => {
+test('a client that tries many passwords neither delays nor locks out other clients', async () => {
   const { clock, random } = nodeEnv()
   const timers = new FakeClock()
   const known = { users: new Map([['alice', userWith('a')]]), decoySeed: undefined }
   const checks = new PasswordChecks({ clock, random, timers }, () => known)
   for (let i = 0; i < 1_100; i++) void checks.check({ user: 'alice', password: `${i}` }, 'there')
   const verdict = checks.check({ user: 'alice', password: 'a' }, 'here')
-  // One of the others has its turn before.
+  // One check of the other client runs first.
   for (let i = 0; i < 2; i++) timers.fireNext()
   assert.equal(typeof (await verdict), 'object')
 })

@@ -1,6 +1,6 @@
-// Passwords that clients send as they are (PLAIN), checked against what SCRAM keeps of them. That takes a millisecond or more of the
-// node's one event loop each time, and strangers can ask for it: so one is checked after the other, with pauses that leave most of the time
-// to others, and clients take turns. Who gave the right password once is let in again at once.
+// Checks SASL/PLAIN passwords against the stored SCRAM credentials. Each check blocks the event loop for a millisecond or more, and
+// unauthenticated clients can trigger it. So checks run one at a time, round-robin by client, with pauses that leave most of the time
+// to other work. A password that was verified before is accepted at once.
 
 import { FairQueue } from '../../base/fair-queue.ts'
 import type { Clock, Random, Timers } from '../../env/env.ts'
@@ -15,25 +15,25 @@ import {
   type ScramMechanism,
 } from '../../security/sasl/scram-credential.ts'
 
-/** After a check, in the time that it took. */
+/** The pause after a check, as a multiple of the check's duration. */
 const PAUSE_SHARE = 4
 const PAUSE_MS_MIN = 1
-/** Further ones are not checked. */
+/** The queue limit. Excess passwords are not checked. */
 const WAITING_MAX = 1_000
 const REMEMBERED_MAX = 10_000
 
 interface Remembered {
-  /** Another one, or none: the password was changed. */
+  /** The credential that the password matched. If the user no longer has it, the entry is stale. */
   readonly credential: ScramCredential
   readonly mac: Uint8Array
 }
 
-/** What the password fits. Unchecked: there are too many; who gave it may come again. */
+/** The matching credential, `wrong`, or `unchecked` if the queue was full and the client should retry. */
 export type PasswordVerdict = ScramCredential | 'wrong' | 'unchecked'
 
 interface Waiting {
   readonly login: PlainLogin
-  /** Of the password. */
+  /** The HMAC of the password. */
   readonly mac: Uint8Array
   readonly resolve: (verdict: PasswordVerdict) => void
 }
@@ -43,7 +43,7 @@ export interface KnownUsers {
   readonly decoySeed: MetadataImage['decoySeed']
 }
 
-/** What a login is checked against: that of a user, or one that looks like it and that nothing fits. */
+/** The user's credential or, for an unknown user, a decoy that no password matches. */
 function credentialFor(known: KnownUsers, mechanism: ScramMechanism, user: string): ScramCredential {
   return known.users.get(user)?.get(mechanism) ?? decoyFor(known, mechanism, user)
 }
@@ -54,7 +54,7 @@ export const decoyFor = (
   name: string,
 ): ScramCredential => decoyOf(mechanism, decoySeed ?? NO_SEED, name)
 
-/** There has never been a user. */
+/** The decoy seed of a cluster that has never had a user. */
 const NO_SEED = new Uint8Array(1)
 
 export class PasswordChecks {
@@ -62,7 +62,7 @@ export class PasswordChecks {
   readonly #users: () => KnownUsers
   readonly #key: Uint8Array
   readonly #remembered = new Map<string, Remembered>()
-  /** By the address of the client. */
+  /** Queued fairly by client address. */
   readonly #waiting = new FairQueue<Waiting>(WAITING_MAX)
   #busy = false
 
@@ -109,7 +109,7 @@ export class PasswordChecks {
     })
   }
 
-  /** After a node's start, all clients of a user come at once. */
+  /** Accepts all waiters whose password is now cached. After a restart, all clients of a user connect at once. */
   #letInAlike(): void {
     this.#waiting.filter((one) => {
       const known = this.#asBefore(one)

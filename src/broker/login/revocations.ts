@@ -1,4 +1,4 @@
-// Ends the connections of users who were removed or got another password: whoever should be kept out is out within a second.
+// Closes, within a second, the connections of users who were deleted or whose password changed.
 
 import type { Env, Timer } from '../../env/env.ts'
 import { principalText } from '../../security/principal.ts'
@@ -6,9 +6,9 @@ import type { ClientConnection } from '../connection/client-connection.ts'
 import type { ClientListener } from '../connection/client-listener.ts'
 import type { Deadlines } from '../deadlines.ts'
 
-/** Many changes in a row cost one look at the connections. */
+/** The delay before scanning the connections, so that a burst of changes costs one scan. */
 const LOOK_MS = 100
-/** What was begun may be answered for so long. */
+/** How long in-flight requests get to complete. */
 const FINISH_MS_MAX = 500
 const NAMES_LOGGED_MAX = 10
 
@@ -56,7 +56,7 @@ export class Revocations {
       connections: ended.length,
     })
     for (const connection of ended) connection.finish()
-    // They may wait for records.
+    // These connections may be waiting in a long poll.
     this.#longPolls.expire()
     this.#env.timers.after(FINISH_MS_MAX, () => {
       for (const connection of ended) connection.close()

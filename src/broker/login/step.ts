@@ -1,4 +1,4 @@
-// What came of one token that a client sent to log in.
+// The result of processing one SASL token from a client.
 
 export type Step =
   | { readonly kind: 'goes-on'; readonly token: Uint8Array }
@@ -6,14 +6,14 @@ export type Step =
       readonly kind: 'proven'
       readonly token: Uint8Array
       readonly user: string
-      /** By a delegation token. */
+      /** True if the client used a delegation token. */
       readonly isByToken?: true
-      /** By the wall clock; absent: it does not end by itself. */
+      /** Wall-clock expiry time. Absent if the credential does not expire. */
       readonly expiresMs?: number
-      /** Whether what was shown would still let in; absent: as long as the login holds. */
+      /** Returns whether the credential is still valid. Absent if it cannot be revoked during the session. */
       readonly counts?: () => boolean
     }
-  /** Unchecked: nobody could tell, and the client may come again. */
+  /** `isUnchecked` means that the credential could not be checked, so the client may retry. */
   | { readonly kind: 'refused'; readonly why: string; readonly isUnchecked?: true }
 
 export type Proven = Extract<Step, { kind: 'proven' }>

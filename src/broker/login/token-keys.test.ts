@@ -1,4 +1,4 @@
-// Logins with tokens while the keys of the identity provider change, can't be fetched, or are asked for by strangers.
+// OAUTHBEARER while the provider's keys rotate or are unavailable, and while unauthenticated clients trigger key refreshes.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -69,7 +69,7 @@ function world(more: Readonly<Record<string, string>> = {}) {
   return { simulation, env, requests, keys, provider, asked, server, lines, open, logIn, token, pass }
 }
 
-test('new keys count without a login that fails, whenever they are changed', async () => {
+test('rotated keys take effect without a failed authentication, whenever they change', async () => {
   const { simulation, keys, provider, asked, logIn, token, pass } = world()
   keys.start()
   await pass(1_000)
@@ -88,7 +88,7 @@ test('new keys count without a login that fails, whenever they are changed', asy
   assert.equal(asked.length, 31)
 })
 
-test('a login lasts from its answer on, however long the keys took', async () => {
+test("a session's lifetime starts at the response, however long fetching the keys took", async () => {
   const { simulation, keys, provider, open, logIn, token } = world({ 'connections.max.reauth.ms': '1000' })
   for (const key of ['second', 'third']) {
     provider.rotate(key)
@@ -102,7 +102,7 @@ test('a login lasts from its answer on, however long the keys took', async () =>
   keys.close()
 })
 
-test('however many strangers come, the provider is asked every five seconds at most, and where it is configured alone', async () => {
+test('untrusted tokens cause at most one JWKS fetch every five seconds, and only from the configured URL', async () => {
   const { simulation, keys, asked, logIn, pass } = world()
   const stranger = new IdentityProvider()
   const endsMs = simulation.host('node').skewMs + 4_000_000_000_000
@@ -116,11 +116,11 @@ test('however many strangers come, the provider is asked every five seconds at m
   keys.close()
 })
 
-test('without an answer that can be used, the known keys go on, and the log says what to do', async () => {
+test('without a usable JWKS response, the cached keys stay in use and the log says what to do', async () => {
   const { simulation, keys, provider, asked, server, lines, logIn, token, pass } = world({
     'sasl.oauthbearer.jwks.endpoint.refresh.ms': '60000',
   })
-  // Nobody can tell yet whether the token is good.
+  // The token cannot be verified yet.
   server.answer = () => answerOf('', 503)
   assert.equal(await simulation.settle(logIn(token())), 'comes again')
   server.answer = () => answerOf(provider.published)
@@ -136,7 +136,7 @@ test('without an answer that can be used, the known keys go on, and the log says
     const asks = asked.length
     server.answer = () => answer
     await pass(120_000)
-    // It waits longer from try to try, for ten seconds at most.
+    // The backoff grows with each attempt, up to ten seconds.
     assert.ok(asked.length - asks > 5 && asked.length - asks < 25, `${asked.length - asks}`)
     assert.equal(await simulation.settle(logIn(before)), 'in')
     const said = lines.filter((line) => line.includes('can not be read'))
@@ -154,7 +154,7 @@ test('without an answer that can be used, the known keys go on, and the log says
   keys.close()
 })
 
-test('a node that takes tokens for whatever they were made says so', async () => {
+test('a node warns if it accepts tokens of any issuer or audience', async () => {
   const open = world()
   open.keys.start()
   assert.match(open.lines.join(), /tokens of any issuer or audience are accepted.*missing=issuer,audience/)

@@ -1,5 +1,5 @@
-// The keys of the identity provider, from its address or from a file that somebody keeps up to date. The node reads them again from time
-// to time, and when a token comes that none of them signed. While they can't be read, those that it has go on.
+// The identity provider's signing keys (JWKS), from a URL or an externally maintained file. They are reloaded periodically, and when
+// a token arrives that none of them signed. While they cannot be loaded, the cached keys stay in use.
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { JWKS_ACCESS } from '../../base/config/login-configs.ts'
@@ -14,7 +14,7 @@ import { TokenVerifier } from './token-verifier.ts'
 
 const FILE = 'file://'
 const FILE_REFRESH_MS = 5_000
-/** Between two readings that tokens can cause: anybody may send one that no key signed. */
+/** The minimum interval between reloads triggered by tokens, because anyone can send a token with an unknown key. */
 const FILE_PAUSE_MS = 100
 const ADDRESS_PAUSE_MS = 5_000
 const ANSWER_MS_MAX = 5_000
@@ -28,7 +28,7 @@ export class TokenKeys {
   readonly #env: TokenKeysEnv
   readonly #configs: () => BrokerConfigs
   readonly #quietLog: QuietLog
-  /** As last read, and what verifies tokens with it. */
+  /** The JWKS as last loaded. `#keys` is its verifier. */
   #keySet: Uint8Array | undefined
   #keys: TokenVerifier | undefined
   /** Resolves with whether the keys could be read. */
@@ -45,7 +45,7 @@ export class TokenKeys {
     this.#quietLog = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
   }
 
-  /** Says what is missing before the first client comes. */
+  /** Warns about missing settings and preloads the keys. */
   start(): void {
     const configs = this.#configs()
     if (!configs['sasl.enabled.mechanisms'].includes('OAUTHBEARER')) return
@@ -67,13 +67,13 @@ export class TokenKeys {
     this.#timer?.cancel()
   }
 
-  /** Nobody waits for them but who comes before they were read for the first time. Undefined: they never could be. */
+  /** The cached keys. Waits only for the first load. Undefined if no load has succeeded yet. */
   async known(): Promise<TokenVerifier | undefined> {
     if (this.#readAtMs === undefined) await this.#read()
     return this.#keys
   }
 
-  /** For a token that none of the known ones signed. Undefined: nobody can tell whether there are newer ones. */
+  /** Reloads the keys for a token that no cached key signed. Undefined if the reload fails. */
   newer(): Promise<TokenVerifier | undefined> {
     this.#renewing ??= this.#renew().finally(() => (this.#renewing = undefined))
     return this.#renewing
@@ -118,7 +118,7 @@ export class TokenKeys {
       const isKnown = error instanceof DiskError || error instanceof NetError
       if (!isKnown && !(error instanceof SyntaxError)) throw error
       this.#failures++
-      // What follows the path may hold a secret.
+      // The query or fragment may hold a secret.
       const from = url.replace(/[?#].*$/, '')
       const setting = 'sasl.oauthbearer.jwks.endpoint.url'
       this.#quietLog.warn(UNREAD, { setting, from, reason: error.message })
@@ -131,7 +131,7 @@ export class TokenKeys {
       url,
       headers: { accept: 'application/jwk-set+json, application/json', ...(await this.#authorization()) },
       ...(await this.#authorities()),
-      // Over plain HTTP, which is for this machine alone, a proxy could put in keys of its own.
+      // Plain HTTP is allowed only for localhost, and a proxy could substitute its own keys.
       usesProxy: /^https:/i.test(url) && this.#configs()['chronik.sasl.oauthbearer.jwks.endpoint.proxy.enable'],
       timeoutMs: ANSWER_MS_MAX,
       bytesMax: ANSWER_BYTES_MAX,

@@ -1,5 +1,5 @@
-// Verifies OAuth tokens against one key set, and caches the valid ones: all connections of a client present the same token. The cache
-// goes with the key set, so a token does not outlive a key that its provider has withdrawn.
+// Verifies OAuth tokens against one key set, and caches the valid ones because all connections of a client present the same token.
+// The cache is dropped with the key set, so a token does not outlive a key that its provider has withdrawn.
 
 import type { Env } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
@@ -9,9 +9,9 @@ import type { TokenKeySet, TokenRules, TokenVerdict, VerifiedToken } from '../..
 const VERIFIED_TOKENS_MAX = 10_000
 /** Tokens with a longer user name are verified each time, so that the cache is bounded in bytes. */
 const CACHED_NAME_MAX = 256
-/** A token goes on waiting when its connection closes, so the limits on connections do not bound the queue. */
+/** A token stays queued after its connection closes, so connection limits do not bound the queue. */
 const WAITING_BYTES_MAX = 16 * 1024 * 1024
-/** What a waiting authentication holds besides its token. */
+/** The estimated memory of a queued authentication, excluding its token. */
 const LOGIN_BYTES = 4 * 1024
 
 type VerifierEnv = Pick<Env, 'clock' | 'host'>
@@ -21,7 +21,7 @@ export class TokenVerifier {
   readonly #keys: TokenKeySet
   /** By a digest of the rules and the token, oldest first. */
   readonly #verified = new Map<string, VerifiedToken>()
-  /** Unauthenticated clients cause this work, and the journal's syncs need the same thread pool. */
+  /** One verification at a time, because unauthenticated clients trigger them and the journal's fsyncs need the same thread pool. */
   readonly #limiter = new Limiter(1)
   #waitingBytes = 0
 
@@ -30,13 +30,13 @@ export class TokenVerifier {
     this.#keys = keys
   }
 
-  /** Fails with SyntaxError for what is no key set. */
+  /** Fails with SyntaxError if `keySet` is not a valid JWKS. */
   static async of(env: VerifierEnv, keySet: Uint8Array): Promise<TokenVerifier> {
     const jwt = await env.host.compute(() => import('../../security/sasl/json-web-token.ts'))
     return new TokenVerifier(env, new jwt.TokenKeySet(keySet))
   }
 
-  /** `unchecked`: too many tokens are waiting. */
+  /** Returns `unchecked` if too many tokens are queued. */
   async verify(token: string, rules: TokenRules): Promise<TokenVerdict | 'unchecked'> {
     const digest = hmacSha256(Buffer.from(JSON.stringify(rules)), [Buffer.from(token)])
     const id = Buffer.from(digest).toString('base64')

@@ -1,13 +1,13 @@
-// A moving partition takes no appends for a few commits, while it changes its voters or its leader. A producer that is refused then backs
-// off for 100 ms or more, so its batch waits here instead. Afterwards the batch is appended, or refused with the new leader (KIP-951).
-// Each partition has its own queue: the other partitions of a request are appended at once, and a producer's batches keep their order.
+// A partition that is being reassigned rejects appends for a few commits while it changes its voters or leader. A rejected producer
+// backs off for 100 ms or more, so its batch waits here instead, and is then appended or rejected with the new leader (KIP-951). Each
+// partition has its own queue, so a request's other partitions are appended at once and a producer's batches keep their order.
 
 import type { Partition } from '../../partition/partition.ts'
 import type { Services } from '../services.ts'
 
-/** A connection's responses are sent in order, so a held batch delays those of other partitions. */
+/** Short because a connection's responses are sent in order, so a held batch delays those of other partitions. */
 export const HOLD_MS_MAX = 100
-/** A partition whose pause outlasted a hold may have lost its majority. Its batches are refused at once for so long. */
+/** After a hold times out, batches are not held for this long, because the partition may have lost its majority. */
 const REFUSE_MS = 5_000
 
 export class ProduceHolds {
@@ -65,7 +65,7 @@ export class ProduceHolds {
   }
 }
 
-/** It neither takes appends nor knows another leader. */
+/** True if the partition neither accepts appends nor knows another leader. */
 function isPaused({ log }: Partition): boolean {
   const { role } = log
   return role.kind === 'leader' ? log.handsOver : role.leader === undefined

@@ -11,14 +11,14 @@ import type { TransactionJoinPort } from '../../replicated-log/transaction-ports
 export const IMPLICIT_JOIN_SINCE = 12
 const ABORTABLE_SINCE = 11
 
-/** Clients retry this code without refreshing their metadata. */
+/** The result if the coordinator did not respond. Clients retry this code without refreshing their metadata. */
 const UNANSWERED: ProduceJoin = {
   kind: 'refused',
   error: ErrorCode.NOT_ENOUGH_REPLICAS,
   message: 'the transaction coordinator could not verify the partition yet',
 }
 
-/** Whatever else is wrong with the records shows when they are validated. */
+/** Checks only the batch header. Validation finds any other problem later. */
 export function isTransactionalBatch(records: Uint8Array | null): records is Uint8Array {
   if (records === null || records.length < header.BATCH_HEADER_BYTES) return false
   return header.magicAt(records, 0) === header.MAGIC_V2 && header.isTransactionalAt(records, 0)
@@ -37,7 +37,7 @@ export class ProduceJoins {
     this.#version = request.version
   }
 
-  /** Resolves when the coordinator has answered for every partition. Undefined: it was not asked. */
+  /** Resolves when the coordinator has responded for every partition. Undefined if no join was needed. */
   get answered(): Promise<unknown> | undefined {
     return this.#answers.length === 0 ? undefined : Promise.all(this.#answers)
   }
@@ -46,7 +46,7 @@ export class ProduceJoins {
     return this.#joins.get(partition)
   }
 
-  /** Asks the coordinator, unless the batch's transaction is open in the partition. The calls of one turn share one RPC. */
+  /** Calls the coordinator, unless the batch's transaction is already open in the partition. Calls in one event loop turn share an RPC. */
   begin(partition: Partition, batch: Uint8Array): void {
     const producerId = header.producerIdAt(batch, 0)
     const producerEpoch = header.producerEpochAt(batch, 0)

@@ -34,11 +34,11 @@ export class ProduceEntry {
   readonly topic: string
   readonly topicId: string
   readonly index: number
-  /** The offset at which a restore appends it; -1 for a producer's batch. */
+  /** The offset at which a restore appends this batch; -1 for a producer's batch. */
   readonly restoreAt: number
-  /** Null once it is appended or rejected, so that the request's frame can be freed before the commit. */
+  /** Null once the batch is appended or rejected, so that the request's frame can be freed before the commit. */
   records: Uint8Array | null
-  /** As `resolveTargets` last found it. */
+  /** The partition, or the lookup error, from the last `resolveTargets`. */
   target: Partition | ErrorCode = ErrorCode.UNKNOWN_SERVER_ERROR
 
   /** REQUEST_TIMED_OUT until the outcome is known (law R9). */
@@ -89,7 +89,7 @@ export function resolveTargets(services: Services, context: RequestContext, topi
       const target = finder.find(batch)
       batch.target = target
       if (typeof target === 'number') continue
-      // A link removes the ACLs that its ledger lists, so writing to the ledger needs what removing them needs.
+      // A link deletes the ACLs that its ledger lists, so writing to the ledger needs the same permission as deleting ACLs.
       if (target.topic === LINK_LEDGER_TOPIC && !allowsOnCluster(services.authorizer, context, AclOperation.alter)) {
         batch.target = ErrorCode.TOPIC_AUTHORIZATION_FAILED
       }

@@ -33,7 +33,7 @@ export interface ProduceServices {
   readonly respondSoon: (operation: ProduceOperation) => void
 }
 
-/** What was determined for the batches before they are appended. */
+/** The results of the transaction joins and schema id checks that precede the append. */
 export interface Prepared {
   readonly joins?: ProduceJoins | undefined
   readonly checks?: SchemaIdChecks | undefined
@@ -48,7 +48,7 @@ export class ProduceOperation {
   readonly context: RequestContext
   readonly acks: number
   readonly timeoutMs: number
-  /** Of all topics, in the order of the request. */
+  /** The batches of all topics, in request order. */
   readonly batches: readonly ProduceEntry[]
   readonly #topics: readonly ProduceTopic[]
   readonly #shared: ProduceServices
@@ -57,7 +57,7 @@ export class ProduceOperation {
   /** Batches that are held or not yet committed. */
   #pendingCount = 0
   #hasTimedOut = false
-  /** Kafka would wait for followers too, and so apply the request's timeout. */
+  /** True if Kafka would wait for followers here, in which case the request's timeout applies. */
   #awaitsFollowers = false
   #complete: ((outcome: Outcome<Response>) => void) | undefined
   #deadline: PendingDeadline | undefined
@@ -105,9 +105,9 @@ export class ProduceOperation {
   /** Calls back when every batch is settled, or the request has timed out. */
   onceCompleted(complete: (outcome: Outcome<Response>) => void): void {
     this.#complete = complete
-    // A request that had to wait is accepted a moment after its append.
+    // A request that had to wait is accepted shortly after its append, so it may have settled already.
     if (this.isSettled) return this.#shared.respondSoon(this)
-    // Without a response nobody waits; the request stays in flight until its batches are committed.
+    // With acks=0 there is no timeout. The request stays in flight until its batches are committed.
     if (this.acks === 0) return
     const waitMs = this.#awaitsFollowers ? this.timeoutMs : localWaitMs(this.timeoutMs)
     this.#deadline = this.#shared.services.deadlines.after(waitMs, () => this.#timeOut())

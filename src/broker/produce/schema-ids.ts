@@ -8,7 +8,7 @@ import { BATCH_HEADER_BYTES } from '../../records/batch-header.ts'
 import type { RegistryService } from '../../schema-registry/registry-service.ts'
 import type { SchemaIdVerdict } from '../../schema-registry/validation/validator.ts'
 
-/** Clients retry this code without refreshing their metadata. */
+/** The verdict for a batch that could not be checked in time. Clients retry this code without refreshing their metadata. */
 const UNCHECKED: SchemaIdVerdict = {
   error: ErrorCode.NOT_ENOUGH_REPLICAS,
   message: 'the schema registry could not validate the schema ids yet',
@@ -27,7 +27,7 @@ export class SchemaIdChecks {
     this.#registry = registry
   }
 
-  /** Resolves when every batch has its verdict. Undefined: they have them already. */
+  /** Resolves when every batch has a verdict. Undefined if all verdicts were synchronous. */
   get answered(): Promise<unknown> | undefined {
     return this.#pending.length === 0 ? undefined : Promise.all(this.#pending)
   }
@@ -47,7 +47,7 @@ export class SchemaIdChecks {
   }
 }
 
-/** Undefined: the batch may be appended. A batch without a verdict is refused, so none gets in unchecked. */
+/** Returns undefined if the batch may be appended. A batch without a verdict is rejected, so none is stored unchecked. */
 export function schemaIdRefusal(
   partition: Partition,
   batch: Uint8Array | null,
@@ -57,7 +57,7 @@ export function schemaIdRefusal(
   const given = checks?.verdictOf(batch)
   const verdict = given === undefined ? UNCHECKED : given
   if (verdict === null) return undefined
-  // The schema may have been deleted since the first attempt. A refusal would tell the producer that a stored batch has failed.
+  // Accept a retry of a stored batch even if its schema has since been deleted. An error would tell the producer that it failed.
   if (partition.producers.judge.isWritten(batch)) return undefined
   // The producer's pipelined batches must not overtake the retry of this one.
   if (verdict.error === ErrorCode.NOT_ENOUGH_REPLICAS) {
@@ -66,7 +66,7 @@ export function schemaIdRefusal(
   return { kind: 'refused', ...verdict }
 }
 
-/** The partition itself refuses a batch without a header, and any batch while it does not lead. */
+/** The partition itself rejects a batch without a header, and any batch while it is not the leader. */
 function needsCheck(partition: Partition, batch: Uint8Array | null): batch is Uint8Array {
   if (!validatesSchemaIds(partition.config)) return false
   return partition.isLeader && batch !== null && batch.length >= BATCH_HEADER_BYTES

@@ -1,4 +1,4 @@
-// What a node knows of its clients: one count for all who share a quota, and nothing of those who are gone.
+// Quota usage tracking: clients that share a quota share one counter, and idle clients are evicted.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -28,14 +28,14 @@ function quotasWith(time: FakeClock) {
   return { quotas, set, lines: log.lines }
 }
 
-/** Returns how long its client has to wait after it. */
+/** Charges a produce request and returns its throttle time. */
 const produced = (
   connection: ReturnType<ClientQuotas['of']>,
   clientId: string | null,
   bytes: number,
 ): number | undefined => connection.charge(clientId, bytes)?.settle({ hasResponse: true })
 
-test('connections share a quota, also after what is known of others was forgotten', async () => {
+test('connections still share a quota after idle entries have been evicted', async () => {
   const time = new FakeClock()
   const { quotas, set, lines } = quotasWith(time)
   const [one, two] = [quotas.of(ANONYMOUS), quotas.of(ANONYMOUS)]
@@ -46,13 +46,13 @@ test('connections share a quota, also after what is known of others was forgotte
   assert.equal(produced(two, 'other', 1000), 0)
   assert.equal(produced(one, null, 1001), 10)
   assert.equal(quotas.size, 3)
-  // `app` has used up more than passes until the others are forgotten.
+  // `app` is so far over its quota that it is still throttled when the others are evicted.
   assert.equal(produced(one, 'app', 20_000), 201_000)
   await time.advance(60_000)
   assert.equal(quotas.size, 1)
   assert.equal(produced(two, 'app', 100), 142_000)
   assert.equal(produced(one, 'app', 100), 143_000)
-  // Many must wait, and one of them is named.
+  // Many clients are throttled, and the log names one of them.
   const about = { user: undefined, clientId: 'app', ip: undefined, waitMs: 1000 }
   assert.deepEqual(
     lines.map(({ fields }) => fields),
@@ -63,7 +63,7 @@ test('connections share a quota, also after what is known of others was forgotte
   assert.equal(time.timerCount, 0)
 })
 
-test('clients can have any number of names', () => {
+test('any number of distinct client ids is tolerated', () => {
   const { quotas, set } = quotasWith(new FakeClock())
   set({ 'client-id': null }, { producer_byte_rate: 1 })
   const connection = quotas.of(ANONYMOUS)
@@ -72,7 +72,7 @@ test('clients can have any number of names', () => {
   quotas.close()
 })
 
-test('the time of a request is what the event loop spends on it', () => {
+test('request time counts only the time spent on the event loop', () => {
   const time = new FakeClock()
   const { quotas, set } = quotasWith(time)
   set({ user: null }, { request_percentage: 10 })
@@ -86,9 +86,9 @@ test('the time of a request is what the event loop spends on it', () => {
     time.stall(busyMs / 2)
     return charge.settle({ hasResponse: true })
   }
-  // Ten seconds' worth of a tenth is one second.
+  // A burst of ten seconds at 10% allows one second of request time.
   assert.equal(spend(900, 1e6), 0)
   assert.equal(spend(200, 0), 800)
-  // No wait for it is longer than a span.
+  // The throttle time for this quota is capped at one quota window.
   assert.equal(spend(5_000, 0), 1000)
 })

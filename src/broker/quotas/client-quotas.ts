@@ -1,6 +1,6 @@
-// Which quotas hold for the clients of this node, and what they have used of them. Each node measures for itself, as in Kafka.
+// The quotas that apply to this node's clients, and their usage. As in Kafka, each node measures independently.
 //
-// A connection looks its client up once, and again when the quotas have changed. Where there are none, a request costs one question.
+// A connection looks its quotas up once, and again after they change. If no quotas are configured, a request costs a single check.
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
@@ -19,7 +19,7 @@ import { RequestCharge } from './request-charge.ts'
 import type { ThrottleCounts } from './throttle-counts.ts'
 import type { BurstSeconds } from './token-bucket.ts'
 
-/** By what is used; undefined: as much as the client likes. */
+/** A client's usage trackers by quota name. A missing entry means unlimited. */
 export type ClientLimits = { readonly [Name in ClientQuotaName]?: QuotaUsage }
 
 export interface ClientQuotasOptions {
@@ -30,9 +30,9 @@ export interface ClientQuotasOptions {
   readonly counts: ThrottleCounts
 }
 
-/** Clients may have any number of names: beyond this, who came first begins anew. */
+/** Clients can choose any number of ids, so beyond this limit the oldest usage entry is evicted. */
 const USAGES_MAX = 100_000
-/** How often what nobody uses any more is forgotten. */
+/** How often idle usage entries are evicted. */
 const FORGET_MS = 60_000
 
 export class ClientQuotas {
@@ -41,7 +41,7 @@ export class ClientQuotas {
   readonly #usages = new Map<string, QuotaUsage>()
   #timer: Timer | undefined
   #isAny = false
-  /** Of what connections have looked up. */
+  /** Incremented to invalidate the limits that connections have cached. */
   #version = 0
 
   constructor(options: ClientQuotasOptions) {
@@ -50,7 +50,7 @@ export class ClientQuotas {
     this.changed()
   }
 
-  /** Of how many clients something is known. */
+  /** The number of tracked usage entries. */
   get size(): number {
     return this.#usages.size
   }
@@ -63,13 +63,13 @@ export class ClientQuotas {
     return this.#version
   }
 
-  /** The metadata has other quotas. */
+  /** Call when the quotas in the metadata have changed. */
   changed(): void {
     this.#version++
     this.#isAny = this.#options.image().clientQuotas.size > 0
   }
 
-  /** For a connection. */
+  /** Creates the quota lookup for one connection of this principal. */
   of({ name }: Principal): LimitsOfUser {
     return new LimitsOfUser(this, name)
   }
@@ -86,12 +86,12 @@ export class ClientQuotas {
     return new RequestCharge({ limits, clock, counts, producedBytes, timeWaitMsMax })
   }
 
-  /** For the metrics and the log: a client that does not go through `charge` must wait. */
+  /** Reports throttling to the metrics and the log, for a client that does not go through `charge`. */
   countThrottled(usage: QuotaUsage, waitMs: number): void {
     this.#options.counts.add(usage, waitMs)
   }
 
-  /** For a connection, once its client must wait. */
+  /** Creates the timer that mutes a connection while its client is throttled. */
   mute(onEnd: () => void): Mute {
     return new Mute({ ...this.#options, onEnd })
   }
@@ -123,14 +123,14 @@ export class ClientQuotas {
     this.#timer = this.#usages.size === 0 ? undefined : this.#options.timers.after(FORGET_MS, again)
   }
 
-  /** Connections that know it look again, so that all go on sharing one. */
+  /** Evicts an entry. Connections that cached it look it up again, so that they keep sharing one. */
   #forget(key: string): void {
     this.#usages.delete(key)
     this.#version++
   }
 }
 
-/** As much as passes in Kafka before a client that was quiet has to wait. */
+/** The burst that Kafka allows a previously idle client before throttling it, in seconds of quota. */
 export function burstSecondsOf(name: ClientQuotaName | typeof CONNECTION_RATE, configs: BrokerConfigs): BurstSeconds {
   if (name === 'controller_mutation_rate') {
     return configs['controller.quota.window.num'] * configs['controller.quota.window.size.seconds']
@@ -138,7 +138,7 @@ export function burstSecondsOf(name: ClientQuotaName | typeof CONNECTION_RATE, c
   return Math.max(1, configs['quota.window.num'] - 1) * configs['quota.window.size.seconds']
 }
 
-/** The limits of one connection, whose client may call itself something else with each request, and hardly ever does. */
+/** Caches the quotas of one connection. The client id may change with each request, but rarely does. */
 export class LimitsOfUser {
   readonly #quotas: ClientQuotas
   readonly #user: string
@@ -151,7 +151,7 @@ export class LimitsOfUser {
     this.#user = user
   }
 
-  /** For a request that has begun; undefined: nothing holds it. */
+  /** Starts tracking a request's quota usage. Returns undefined if no quota applies. */
   charge(clientId: string | null, producedBytes: number): RequestCharge | undefined {
     if (!this.#quotas.isAny) return undefined
     const asked = clientId ?? ''

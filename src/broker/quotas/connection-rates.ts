@@ -1,5 +1,5 @@
-// How fast clients may connect (KIP-612). An address that does so too often is turned away, after a while, so that it does not try again at
-// once. What is too much for the node waits for its turn.
+// Connection creation rate quotas (KIP-612). A connection over its IP quota is closed after a delay, so that the client does not
+// retry at once. Connections over the node-wide rate are queued.
 
 import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
@@ -12,37 +12,37 @@ export interface ConnectionRatesOptions {
   readonly clock: Clock
   readonly timers: Timers
   readonly image: () => Pick<MetadataImage, 'clientQuotas'>
-  /** In force now, of the whole node, a second. */
+  /** The active node-wide limit, in connections per second. */
   readonly nodeRate: () => number
   readonly burstSeconds: BurstSeconds
-  /** Until a connection that came too early is closed, at most. */
+  /** The longest delay before a connection over its IP quota is closed. */
   readonly waitMsMax: number
   readonly counts: ThrottleCounts
 }
 
-/** Stands for no limit, as in Kafka. */
+/** Means no limit, as in Kafka. */
 const UNLIMITED = 2 ** 31 - 1
-/** Connections that are turned away after a while, and not at once. */
+/** How many rejected connections may be held open for the delay. Further ones are closed at once. */
 const HELD_MAX = 100
-/** Addresses that are measured at a time; beyond this, who came first begins anew. */
+/** How many addresses are tracked. Beyond this, the oldest is evicted. */
 const ADDRESSES_MAX = 10_000
 
-/** By address; undefined: what all others may do. */
+/** Connections per second by address. The key undefined holds the default. */
 type AddressQuotas = ReadonlyMap<string | undefined, number>
 
-/** A connection that is to be served. */
+/** A new connection that is waiting to be served. */
 interface Arrival {
   serve(): void
 }
 
 export class ConnectionRates {
   readonly #options: ConnectionRatesOptions
-  /** Undefined: to be looked up with the next connection. */
+  /** Cached from the metadata. Undefined until the next connection reloads it. */
   #quotas: AddressQuotas | undefined
   readonly #byAddress = new Map<string, TokenBucket>()
   readonly #ofNode: TokenBucket
   #held = 0
-  /** For room in the rate of the node, in the order in which they came. */
+  /** Connections waiting for the node-wide rate, in arrival order. */
   readonly #waiting = new Set<Arrival>()
   #timer: Timer | undefined
 
@@ -51,7 +51,7 @@ export class ConnectionRates {
     this.#ofNode = new TokenBucket(options.burstSeconds)
   }
 
-  /** The metadata has other quotas. */
+  /** Call when the quotas in the metadata have changed. */
   changed(): void {
     this.#quotas = undefined
   }
@@ -67,7 +67,7 @@ export class ConnectionRates {
     return quotas
   }
 
-  /** False: it is closed, when its address may come again. */
+  /** Returns false if the address is over its quota. The connection is then closed after the throttle time. */
   admits(connection: Connection): boolean {
     const quotas = (this.#quotas ??= this.#lookUp())
     if (quotas.size === 0) return true
@@ -96,14 +96,14 @@ export class ConnectionRates {
     return false
   }
 
-  /** At once, but for a node that has taken too many. */
+  /** Serves the connection at once, or queues it if the node-wide rate is exceeded. */
   serveInTurn(arrival: Arrival): void {
     if (this.#waiting.size === 0 && this.#options.nodeRate() >= UNLIMITED) return arrival.serve()
     this.#waiting.add(arrival)
     if (this.#timer === undefined) this.#serveNext()
   }
 
-  /** It has ended, served or not. */
+  /** Call when the connection has closed, whether or not it was served. */
   forget(arrival: Arrival): void {
     this.#waiting.delete(arrival)
   }

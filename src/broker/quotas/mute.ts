@@ -1,4 +1,4 @@
-// A connection that is not heard for a while, since its client has used up a quota (KIP-219).
+// Mutes a connection for a while after its client has exceeded a quota (KIP-219).
 
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import type { ThrottleCounts } from './throttle-counts.ts'
@@ -23,7 +23,7 @@ export class Mute {
     return this.#timer !== undefined
   }
 
-  /** For so long from now on, if it would have ended earlier; at most as long as a timer takes. */
+  /** Mutes for at least `ms` from now. `ms` must not exceed the maximum timer delay. */
   extend(ms: number): void {
     const { clock, timers, counts } = this.#options
     const untilMs = clock.monotonicMs() + ms

@@ -1,13 +1,13 @@
-// What those who share a quota have used of it.
+// The usage of one quota by the clients that share it.
 
 import type { ClientQuotaName, QuotaEntity, QuotaInForce } from '../../security/client-quota.ts'
 import { type BurstSeconds, TokenBucket } from './token-bucket.ts'
 
 export class QuotaUsage {
   readonly name: ClientQuotaName
-  /** A second. */
+  /** The allowed rate per second. */
   limit: number
-  /** Whose quota it is. */
+  /** The entity for which the quota is configured. */
   entity: QuotaEntity
   readonly sharedBy: QuotaEntity
   readonly #bucket: TokenBucket
@@ -24,7 +24,7 @@ export class QuotaUsage {
     this.#bucket.take(amount, this.limit, nowMs)
   }
 
-  /** How long to wait until it is kept again, or until so much can be added; 0: not at all. */
+  /** The time until usage is within the quota again, or until `amount` more fits. 0 means no wait. */
   waitMs(nowMs: number, amount = 0): number {
     return this.#bucket.waitMs(this.limit, nowMs, amount)
   }

@@ -1,8 +1,8 @@
-// What one request uses of its client's quotas, and how long the client has to wait after it (KIP-219): the answer leaves at once and says
-// so, and the connection is not read until then.
+// The quota usage of one request, and the resulting throttle time (KIP-219). The response is sent at once with that time, and the
+// connection is muted until it has elapsed.
 //
-// The time of a request is that in which the event loop, which all clients share, is busy with it: with decoding, with the handler's first
-// turn, with the answer. What waits for disks and other nodes keeps nobody else waiting.
+// Request time is the time that the shared event loop spends on the request: decoding, the handler's synchronous part and encoding.
+// Waiting for disks or other nodes does not count, because it delays no other client.
 
 import { type Clock, TIMER_MS_MAX } from '../../env/env.ts'
 import type { ClientLimits } from './client-quotas.ts'
@@ -13,7 +13,7 @@ export interface RequestChargeOptions {
   readonly limits: ClientLimits
   readonly clock: Clock
   readonly counts: ThrottleCounts
-  /** Of a Produce request. */
+  /** The size of a Produce request; 0 for other APIs. */
   readonly producedBytes: number
   /** The longest wait for `request_percentage`. */
   readonly timeWaitMsMax: number
@@ -23,13 +23,13 @@ const PERCENT_PER_MS = 100 / 1000
 
 export class RequestCharge {
   readonly #options: RequestChargeOptions
-  /** When the event loop began to be busy with it; undefined: it is not, or nobody asks. */
+  /** When the event loop started working on this request. Undefined while paused, or without a request time quota. */
   #busySinceMs: number | undefined
   #busyMs = 0
   #waitMs = 0
-  /** Whose quota makes it wait the longest. */
+  /** The quota that causes the longest throttle time. */
   #exceeded: QuotaUsage | undefined
-  /** It changed partitions without asking, or was refused to. */
+  /** True if the mutation quota throttles this request, because a mutation was rejected or could not be rejected. */
   #waitsForChanges = false
 
   constructor(options: RequestChargeOptions) {
@@ -37,7 +37,7 @@ export class RequestCharge {
     this.resume()
   }
 
-  /** The event loop does other things until `resume`. */
+  /** Stops counting request time until `resume`. */
   pause(): void {
     if (this.#busySinceMs === undefined) return
     this.#busyMs += this.#nowMs() - this.#busySinceMs
@@ -49,8 +49,8 @@ export class RequestCharge {
   }
 
   /**
-   * Whether so many bytes of records may go out now; if not, the answer goes without, and the client asks for them again. Of a batch that
-   * is larger than any burst, the rest is waited for afterwards.
+   * Whether `bytes` of records may be sent now. If not, the response is sent without them and the client fetches again. A batch
+   * larger than the maximum burst is sent, and the client is throttled afterwards for the excess.
    */
   mayFetch(bytes: number): boolean {
     const { consumer_byte_rate: quota } = this.#options.limits
@@ -63,7 +63,8 @@ export class RequestCharge {
   }
 
   /**
-   * Whether so many partitions may be created or deleted (KIP-599). Who does not know the refusal is not refused, and waits afterwards.
+   * Whether this many partitions may be created or deleted (KIP-599). A client too old to know the error (`refusable` is false) is
+   * allowed, and throttled afterwards.
    */
   mayChange(partitions: number, { refusable }: { readonly refusable: boolean }): boolean {
     const { controller_mutation_rate: quota } = this.#options.limits
@@ -75,7 +76,7 @@ export class RequestCharge {
     return !isRefused
   }
 
-  /** Its answer is known. Returns how long the client has to wait, in whole milliseconds. */
+  /** Call once the response is known. Returns the throttle time in whole milliseconds. */
   settle({ hasResponse }: { readonly hasResponse: boolean }): number {
     const { limits, producedBytes, timeWaitMsMax } = this.#options
     const nowMs = this.#nowMs()
@@ -94,7 +95,7 @@ export class RequestCharge {
     return this.#waitMs
   }
 
-  /** Its answer is encoded, which counts for the next request. */
+  /** Call once the response is encoded. The encoding time counts towards the next request's throttle time. */
   end(): void {
     const { request_percentage: time } = this.#options.limits
     if (time !== undefined) this.#addTime(time)

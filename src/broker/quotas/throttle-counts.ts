@@ -1,5 +1,5 @@
-// Who is made to wait: the metrics tell for how long and by which quota, whose names operators gave and the metadata has; the log names one
-// of the clients now and then.
+// Reports throttling. The metrics give the throttle time by configured quota entity, and the log occasionally names one of the
+// throttled clients.
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import { Counter, type Metrics } from '../../base/metrics/registry.ts'
@@ -7,24 +7,24 @@ import type { Env } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import type { QuotaEntity } from '../../security/client-quota.ts'
 
-/** Quotas with a series of their own; what others do is in one together. */
+/** How many quotas get their own time series. The rest share one. */
 const SERIES_MAX = 100
 const DEFAULT = '<default>'
 const OTHERS = '<others>'
-/** Of lines about one kind of quota. */
+/** The minimum interval between log lines about one quota type. */
 const LOG_INTERVAL_MS = 600_000
 
 interface Exceeded {
   readonly name: string
-  /** Whose quota it is. */
+  /** The entity for which the quota is configured. */
   readonly entity: QuotaEntity
-  /** Who has used it up. */
+  /** The clients that exceeded it. */
   readonly sharedBy: QuotaEntity
 }
 
 export class ThrottleCounts {
   readonly #byQuota = new Map<string, { readonly labels: readonly string[]; readonly ms: Counter }>()
-  /** Connections that are not read just now because of it. */
+  /** The number of connections that are currently muted by a quota. */
   muted = 0
   readonly #log: QuietLog
 

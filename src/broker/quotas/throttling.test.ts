@@ -1,4 +1,4 @@
-// A broker that is opened while the metadata is still coming in.
+// Quotas on a broker that opens while its metadata is still arriving.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,7 +8,7 @@ import { quotaEntityKey } from '../../security/client-quota.ts'
 import { APIS } from '../../protocol/apis.ts'
 import { batchOf, produceRequest, rigFor } from '../testing/requests.ts'
 
-test('quotas that a node hears of while it opens its partitions hold from the first request on', async (t) => {
+test('quotas that arrive while a node opens its partitions apply from the first request', async (t) => {
   const quota: ClientQuotaImage = { entity: { 'client-id': null }, values: new Map([['producer_byte_rate', 1]]) }
   let isOpening = false
   const wrapController = (controller: MetadataView): MetadataView =>

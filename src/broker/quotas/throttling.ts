@@ -1,4 +1,4 @@
-// Everything by which a broker holds its clients to quotas, put together.
+// Wires together a broker's client quotas and connection rate limits.
 
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
@@ -9,7 +9,7 @@ import { ConnectionRates } from './connection-rates.ts'
 import { ThrottleCounts } from './throttle-counts.ts'
 
 export class Throttling {
-  /** For listeners whose clients are held to quotas. */
+  /** Passed to the listeners that enforce quotas. */
   readonly forClients: { readonly quotas: ClientQuotas; readonly rates: ConnectionRates }
 
   constructor(env: Pick<Env, 'clock' | 'timers' | 'log'>, metadata: MetadataView, metrics: Metrics | undefined) {
@@ -28,7 +28,7 @@ export class Throttling {
     this.forClients = { quotas, rates }
   }
 
-  /** The metadata has other quotas. */
+  /** Call when the quotas in the metadata have changed. */
   changed(): void {
     this.forClients.quotas.changed()
     this.forClients.rates.changed()

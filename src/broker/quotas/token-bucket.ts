@@ -1,15 +1,14 @@
-// Something may be used at a rate, and after a pause in a burst of as much as Kafka's windows of time allow. Who uses more than there is
-// makes it up by waiting.
+// A token bucket whose burst size matches Kafka's quota windows. A client that overdraws it waits until the debt is refilled.
 //
-// Kafka counts so for changes of partitions alone (KIP-599). Of bytes it looks at the average of the last spans: after a burst of ten
-// seconds' worth a client then hardly gets anything through until those have passed, and sends the next such burst.
+// Kafka uses a token bucket only for partition mutations (KIP-599). For bytes it averages over the recent windows, so after a
+// ten-second burst a client is almost blocked until those windows have passed, and then sends the next burst.
 
-/** How many seconds' worth may be used at once. */
+/** The burst size, in seconds of the rate. */
 export type BurstSeconds = number
 
 export class TokenBucket {
   readonly #burstSeconds: BurstSeconds
-  /** Below zero: used ahead of their time. Undefined: as many as there may be. */
+  /** Negative if overdrawn. Undefined until first used, which means full. */
   #tokens: number | undefined
   #atMs = 0
 
@@ -17,19 +16,19 @@ export class TokenBucket {
     this.#burstSeconds = burstSeconds
   }
 
-  /** `rate`: how many come in a second. */
+  /** `rate` is in tokens per second. */
   take(tokens: number, rate: number, nowMs: number): void {
     this.#tokens = this.#available(rate, nowMs) - tokens
     this.#atMs = nowMs
   }
 
-  /** Until none are missing; or until there are so many, or as many as there may be. 0: there are. */
+  /** The time until the balance reaches `tokens`, capped at the burst size. By default, the time until the debt is repaid. */
   waitMs(rate: number, nowMs: number, tokens = 0): number {
     const wanted = Math.min(tokens, rate * this.#burstSeconds)
     return Math.max(0, Math.round(((wanted - this.#available(rate, nowMs)) / rate) * 1000))
   }
 
-  /** As if none had ever been taken. */
+  /** True if the bucket has refilled completely. */
   isFull(rate: number, nowMs: number): boolean {
     return this.#available(rate, nowMs) >= rate * this.#burstSeconds
   }

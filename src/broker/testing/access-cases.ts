@@ -1,5 +1,5 @@
-// Test support: for each API, requests that take rights, and what Apache Kafka 4.3 answers to who has none (`KafkaApis`,
-// `ControllerApis`). There is a topic `there`, and none of the other names.
+// Test support: for each API, requests that need ACLs, and the errors that Apache Kafka 4.3 returns to a principal without any
+// (`KafkaApis`, `ControllerApis`). Only the topic named `there` exists.
 
 import type { KnownApi } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -14,14 +14,14 @@ const {
 } = ErrorCode
 
 export interface AccessCase {
-  /** The highest where absent. */
+  /** Defaults to the highest version. */
   readonly versions?: readonly number[]
   readonly request: object
-  /** Further fields, for an API that names topics only by id: given the id of `there`. */
+  /** Builds extra request fields from the id of topic `there`, for an API that names topics only by id. */
   readonly byTopicId?: (topicId: string) => object
-  /** On a connection of a user who has logged in. */
+  /** Send the request on an authenticated connection. */
   readonly asUser?: boolean
-  /** The codes in the answer to who may do nothing, each once. */
+  /** The distinct error codes in the response to a principal without ACLs. */
   readonly refused: readonly ErrorCode[]
 }
 
@@ -319,7 +319,7 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
       },
       refused: [TRANSACTIONAL_ID],
     },
-    // Kafka answers CLUSTER here: it keeps these versions for brokers.
+    // Kafka returns CLUSTER here, because it reserves these versions for brokers.
     {
       request: { transactions: [{ ...producer, topics: [{ name: 'there', partitions: [0] }] }] },
       refused: [TRANSACTIONAL_ID],

@@ -1,4 +1,4 @@
-// Test support: a broker whose authorizer decides as a test says, before a group coordinator that has everything.
+// Test support: a broker with a test-controlled authorizer, and a stub group coordinator on which every group exists.
 
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
@@ -10,7 +10,7 @@ import { groupsDouble } from './rig.ts'
 
 export type Rule = (operation: AclOperation, resource: AclResource, name: string) => boolean
 
-/** Decides by a rule that a test may change, and remembers what it was asked for. */
+/** An authorizer that decides by a replaceable rule, and records each check. */
 export class Recorder implements Authorizer {
   readonly asked = new Set<string>()
   readonly requesters: Requester[] = []
@@ -30,7 +30,7 @@ export class Recorder implements Authorizer {
 const nameOf = (names: Readonly<Record<string, number>>, code: number): string =>
   Object.entries(names).find(([, one]) => one === code)![0]
 
-/** As the tests compare them. */
+/** Formats an operation and a resource type for comparison in tests. */
 export const right = (operation: AclOperation, resource: AclResource): string =>
   `${nameOf(AclOperation, operation)} ${nameOf(AclResource, resource)}`
 

@@ -6,7 +6,7 @@ import { packPartitions } from '../../transactions/partition-set.ts'
 import type { ProducerIdAndEpoch } from '../../transactions/transaction-metadata.ts'
 import type { Rig } from './rig.ts'
 
-/** The transaction has partition 0 of the topic. */
+/** Begins a transaction and adds partition 0 of the topic to it. */
 export async function beginTransaction(
   { broker }: Rig,
   transactionalId: string,

@@ -1,4 +1,4 @@
-// Test support: users, and their logins.
+// Test support: SCRAM users and authentication.
 
 import assert from 'node:assert/strict'
 import { credentialText, type UserChange } from '../../controller/alter-users.ts'
@@ -16,7 +16,7 @@ import type { RawClient } from './raw-client.ts'
 
 export const MECHANISMS = Object.keys(SCRAM_MECHANISMS) as ScramMechanism[]
 
-/** For every mechanism, what makes the user. */
+/** The changes that set the user's password for every SCRAM mechanism. */
 export function passwordOf(user: string, password: string): UserChange[] {
   const options = { salt: new TextEncoder().encode('salt'), iterations: 4096 }
   return MECHANISMS.map((mechanism) => {
@@ -26,13 +26,13 @@ export function passwordOf(user: string, password: string): UserChange[] {
   })
 }
 
-/** For every mechanism, what takes the user away. */
+/** The changes that delete the user's credentials for every SCRAM mechanism. */
 export const removalOf = (user: string): UserChange[] =>
   MECHANISMS.map((mechanism) => {
     return { user, mechanism: SCRAM_MECHANISMS[mechanism].number, credential: null }
   })
 
-/** By PLAIN. */
+/** Authenticates the client with SASL/PLAIN. */
 export async function logInOn(client: RawClient, user: string, password: string): Promise<void> {
   await client.send(saslHandshake, 1, { mechanism: 'PLAIN' })
   const authBytes = plainToken({ user, password })

@@ -1,4 +1,4 @@
-// Test support: a client of raw frames. It pipelines, and fails where responses come out of order.
+// Test support: a low-level Kafka client. It pipelines requests, and fails if responses arrive out of order.
 
 import { assert } from '../../base/assert.ts'
 import { NetError, type Connection, type Network } from '../../env/network.ts'
@@ -68,7 +68,7 @@ export class RawClient {
     return decodeResponse(api, version, frame).body
   }
 
-  /** Sends a request that no response is expected to. */
+  /** Sends a request without expecting a response. */
   post<RequestInput>(
     api: { readonly key: number; readonly request: MessageFormat<unknown, RequestInput> },
     version: number,
@@ -80,12 +80,12 @@ export class RawClient {
     return correlationId
   }
 
-  /** Sends bytes as they are. */
+  /** Sends raw bytes. */
   write(bytes: Uint8Array): void {
     this.#connection.write([bytes])
   }
 
-  /** The next response frame, whatever it answers. */
+  /** Resolves with the next response frame, undecoded. */
   nextFrame(correlationId: number): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ correlationId, resolve, reject })

@@ -1,4 +1,4 @@
-// Test support: a broker on free loopback ports, over doubles of its logs and a real controller.
+// Test support: a broker on free loopback ports, with test doubles for its logs and a real controller.
 
 import { asNodeId } from '../../base/brand.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
@@ -36,7 +36,7 @@ const CONSUMER_GROUP = {
   ],
 }
 
-/** Answers nothing but what a test gives it, and that every consumer group reads the topic `there`. */
+/** A stub group coordinator. Requests fail unless the test overrides them, but every consumer group is described as reading `there`. */
 export function groupsDouble(
   changes: Partial<GroupApi & GroupCoordinatorControl> = {},
 ): GroupApi & GroupCoordinatorControl {
@@ -63,7 +63,7 @@ export function groupsDouble(
   }
 }
 
-/** Nothing is committed by itself, and a request's timeout applies, as it does only where there are followers. */
+/** Disables auto-commit and gives the log followers, so that request timeouts apply. */
 export function awaitFollowers(log: ReplicatedLogDouble): void {
   log.autoCommit = false
   log.voters = [1, 2, 3].map(asNodeId)
@@ -74,11 +74,11 @@ export interface RigOptions {
   readonly listeners?: readonly string[]
   readonly groups?: Partial<GroupApi & GroupCoordinatorControl>
   readonly authorizer?: Authorizer
-  /** For clients that connect to where they are sent; absent: `<listener>.example`. */
+  /** For clients that connect to the advertised address. Defaults to `<listener>.example`. */
   readonly advertisedHost?: string
-  /** Of all listeners. `connect` does not speak TLS: use `ports`. */
+  /** Applies to all listeners. `connect` does not support TLS, so use `ports`. */
   readonly tls?: ListenTls
-  /** Puts something between the broker and the controller. */
+  /** Intercepts the broker's calls to the controller. */
   readonly wrapController?: (controller: MetadataView) => MetadataView
 }
 

@@ -7,7 +7,7 @@ import type { RequestInputOf } from '../../protocol/message.ts'
 import { dataRecordsIn } from '../../records/read.ts'
 import type { RawClient } from './raw-client.ts'
 
-/** First offset, last offset, and one acknowledge type or one for each offset. */
+/** First offset, last offset, and either one acknowledge type or one per offset. */
 export type Acknowledged = readonly [firstOffset: number, lastOffset: number, ...types: number[]]
 type FetchChanges = Partial<RequestInputOf<typeof APIS.ShareFetch>> & { readonly acks?: readonly Acknowledged[] }
 
@@ -23,7 +23,7 @@ export class ShareMember {
     this.#names = { groupId, memberId }
   }
 
-  /** `acquired` is text such as `0-4#1 7-7#2`: offsets and delivery counts. `values` are of all batches in the response. */
+  /** `acquired` lists offsets and delivery counts, such as `0-4#1 7-7#2`. `values` covers all batches in the response. */
   async fetch({ acks = [], ...changes }: FetchChanges = {}) {
     const response = await this.client.send(APIS.ShareFetch, 2, {
       ...this.#names,

@@ -1,4 +1,4 @@
-// Nodes as people name them are found, and named alike to every client.
+// Tests that user-supplied node addresses are parsed and passed to every client in the same form.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { kafkaAddresses, type ChaosCluster } from '../subject.ts'
 import { addressesOf } from './addresses.ts'
 
-test('addresses may have spaces between them and be of IPv6', () => {
+test('addresses may be separated by spaces and may be IPv6', () => {
   const found = addressesOf('127.0.0.1:9092, [::1]:9093')
   assert.deepEqual(found, [
     { host: '127.0.0.1', port: 9092 },

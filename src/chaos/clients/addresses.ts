@@ -1,4 +1,4 @@
-// Clusters as texts name them, `host:port,…`.
+// Helpers for bootstrap strings of the form `host:port,…`.
 
 import { parseAddresses, type Address } from '../../base/given-values.ts'
 import type { ClientEnv } from '../../client/client-env.ts'
@@ -8,7 +8,7 @@ export function addressesOf(bootstrap: string): Address[] {
   return parseAddresses(bootstrap, 'the nodes to ask')
 }
 
-/** With a client of its own, which is closed afterwards. */
+/** Runs `use` with a new client for the cluster, and closes the client afterwards. */
 export async function withClusterAt<T>(
   env: ClientEnv,
   bootstrap: string,

@@ -1,4 +1,4 @@
-// The project's own client as a driver of load (load.ts tells the protocol).
+// The load driver for Chronik's own client. load.ts describes the protocol.
 
 import { Cluster } from '../../client/cluster.ts'
 import { ProduceError } from '../../client/producer/produce-batch.ts'

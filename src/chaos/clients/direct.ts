@@ -1,4 +1,4 @@
-// Requests to one node alone, whoever leads: what a client would do that still believes in an old leader.
+// Sends requests to one fixed node, leader or not, as a client with stale metadata would.
 
 import { messageOfError } from '../../base/error-text.ts'
 import { BrokerConnection, CONNECTION_DEFAULTS } from '../../client/connection.ts'
@@ -15,15 +15,15 @@ import { fetchOn } from './reading.ts'
 import { nowMs } from './load.ts'
 
 export interface DirectAnswer {
-  /** `NONE`: success. `no answer`: the connection ended, or nothing came in time. */
+  /** The Kafka error name, `NONE` on success. It starts with `no answer` if the connection closed or the request timed out. */
   readonly error: string
-  /** Of the record, or the latest; -1 with an error. */
+  /** The produced record's offset, or the latest offset. It is -1 on error. */
   readonly offset: number
   readonly atMs: number
 }
 
 const ANSWER_MS_MAX = 60_000
-/** Later versions name topics by id. */
+/** Later versions identify topics by id. */
 const PRODUCE_VERSION_MAX = 12
 const LATEST = -1
 
@@ -41,7 +41,7 @@ export class Direct {
     this.#name = name
   }
 
-  /** `name` is unique in the run. */
+  /** Connects to the node. `name` must be unique within the run. */
   static async open(
     env: ClientEnv,
     address: NetAddress,
@@ -54,7 +54,7 @@ export class Direct {
     return new Direct(connection, recorder, topic, name)
   }
 
-  /** One record with acks=all, which the node may hold back for `timeoutMs`. */
+  /** Produces one record with acks=all. `timeoutMs` is how long the node may wait for replication. */
   async produce(partition: number, timeoutMs: number): Promise<DirectAnswer> {
     const value = `${this.#name}/${this.#sent++}`
     const bytes = new TextEncoder().encode(`${value}\n`)
@@ -89,7 +89,7 @@ export class Direct {
     return answer
   }
 
-  /** The offset after the last committed record, as the node knows it. */
+  /** The offset after the last committed record, according to this node. */
   latest(partition: number): Promise<DirectAnswer> {
     return this.#answer(async () => {
       const response = await this.#connection.request(listOffsets, () => ({
@@ -102,7 +102,7 @@ export class Direct {
     })
   }
 
-  /** What the node serves from `from` on goes into the history; the answer names the offset after it. */
+  /** Fetches from offset `from` and adds the records to the history. The result's offset is the next one to fetch. */
   fetch(partition: number, from: number): Promise<DirectAnswer> {
     const topic = this.#topic
     const process = `${this.#name}-fetch`

@@ -1,5 +1,5 @@
-// One driver of load as the harness sees it: a process that sends numbered records when told and reports what became of each
-// (clients/load.ts tells the protocol). Everything it reports goes into the history.
+// The harness's handle on a load driver: a process that sends numbered records on command and reports the outcome of each. Every
+// report goes into the history. clients/load.ts describes the protocol.
 
 import { LineProgram } from '../processes/line-program.ts'
 import type { Begun, Body, Recorder } from '../history/recorder.ts'
@@ -10,11 +10,11 @@ import type { ClientKind } from './load-clients.ts'
 
 export interface DriverOptions extends Omit<LoadArguments, 'acks'> {
   readonly client: ClientKind
-  /** How long the client lets a record wait for others; undefined: as it does by itself. librdkafka and Java only. */
+  /** The producer's `linger.ms`, or undefined for the client's default. librdkafka and Java only. */
   readonly lingerMs?: number
   /**
-   * Settings with which the client gets in: what files are called without their ending, `.kcat` for librdkafka and `.properties` for
-   * Java. These two only.
+   * The path, without extension, of the client's authentication configs: `.kcat` for librdkafka and `.properties` for Java. Other
+   * clients ignore it.
    */
   readonly accessFiles?: string
 }
@@ -23,7 +23,7 @@ export interface Delivery {
   readonly n: number
   readonly partition: number
   readonly sentMs: number
-  /** Undefined while it is under way. */
+  /** Undefined while the record is in flight. */
   settledMs: number | undefined
   outcome: CallOutcome | undefined
   offset: number
@@ -40,7 +40,7 @@ const encoder = new TextEncoder()
 export class Driver {
   readonly name: string
   readonly deliveries: Delivery[] = []
-  /** Of the deliveries, so far. */
+  /** The number of completed deliveries, by outcome. */
   readonly settled: Record<CallOutcome, number> = { ok: 0, fail: 0, indeterminate: 0 }
   readonly #options: DriverOptions
   readonly #recorder: Recorder
@@ -71,7 +71,7 @@ export class Driver {
     })
   }
 
-  /** Records a second that the client manages easily. */
+  /** A rate in records per second that the client sustains easily. */
   get rate(): number {
     return this.#options.client.rate
   }
@@ -80,17 +80,17 @@ export class Driver {
     return this.#ready
   }
 
-  /** Sends `count` records at `rate` a second; resolves with them when each is settled. */
+  /** Sends `count` records at `rate` per second. Resolves with their deliveries once each has an outcome. */
   async send(count: number, rate: number): Promise<readonly Delivery[]> {
     const from = this.deliveries.length
     await this.#run(count, rate)
     return this.deliveries.slice(from)
   }
 
-  /** Sends at `rate` a second until `stop`; what it resolves with is `finished` there. */
+  /** Sends `rate` records per second until `stop` is called on the result. */
   start(rate: number): RunningLoad {
     const done = this.#run(1e9, rate)
-    done.catch(() => undefined) // told to whoever stops it
+    done.catch(() => undefined) // `stop()` reports the error
     return {
       done,
       stop: async () => {
@@ -164,8 +164,8 @@ export class Driver {
 }
 
 export interface RunningLoad {
-  /** Rejects when the program of the client ends by itself. */
+  /** Rejects if the driver process exits unexpectedly. */
   readonly done: Promise<void>
-  /** No more records; resolves when each that was sent is settled. */
+  /** Stops sending. Resolves once every sent record has an outcome. */
   stop(): Promise<void>
 }

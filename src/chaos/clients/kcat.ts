@@ -1,12 +1,12 @@
-// kcat as a driver of load (load.ts tells the protocol): one kcat for each record, as from a shell, whose exit code says whether
-// it was acknowledged. It does not tell offsets. Only so many run at once; the others wait for their turn.
+// The load driver for kcat (load.ts describes the protocol). It runs one kcat process per record, and the exit code says whether the
+// record was acknowledged. kcat does not report offsets. The number of concurrent processes is limited.
 
 import { Limiter } from '../../env/limiter.ts'
 import { run } from '../processes/process.ts'
 import { Load, loadArguments, NotAcknowledged, type LoadRecord } from './load.ts'
 
 const AT_ONCE_MAX = 64
-/** kcat itself waits a little longer for its queue than for a message. */
+/** kcat waits for its queue to drain slightly longer than the message timeout. */
 const END_GRACE_MS = 10_000
 
 const given = loadArguments()

@@ -1,5 +1,5 @@
-// The clients that can drive load anywhere: how each is started, and what may be expected of it. Their programs lie beside, and the
-// package brings them along.
+// The clients that can generate load: how to start each, and what it guarantees. Their driver programs are in this folder and ship
+// with the package.
 
 import { existsSync } from 'node:fs'
 import path from 'node:path'
@@ -9,22 +9,22 @@ import { run } from '../processes/process.ts'
 export interface ClientKind {
   readonly acks: 'all' | 1
   readonly idempotent: boolean
-  /** Its records of one partition are written in the order in which they were given. */
+  /** True if records for one partition are written in the order in which they were sent. */
   readonly ordered: boolean
-  /** It does not try again what a dying node did not answer, so that such records fail. */
+  /** True if the client does not retry a request that a dying node left unanswered, so those records fail. */
   readonly givesUp: boolean
-  /** Records a second that it manages easily. */
+  /** A rate in records per second that the client sustains easily. */
   readonly rate: number
-  /** What it can't deliver fails after so long at most, when told to give up after `timeoutMs`. */
+  /** The longest time that an undeliverable record takes to fail, given a delivery timeout of `timeoutMs`. */
   failsWithinMs(timeoutMs: number): number
-  /** Without the arguments of the load. */
+  /** The command that starts the driver, without the load arguments. */
   command(): readonly [command: string, ...args: string[]]
 }
 
 export type LoadClientName = 'chronik' | 'kcat' | 'librdkafka' | 'java'
 
 export interface LoadClient extends ClientKind {
-  /** Undefined when it is there, else what is missing and how to get it. */
+  /** Returns undefined if the client is installed, or else a message that says what is missing and how to install it. */
   missing(): Promise<string | undefined>
 }
 
@@ -37,12 +37,12 @@ export function clientProgram(file: string): string {
   return path.join(import.meta.dirname, isBuilt ? '../load' : '.', file)
 }
 
-/** One that runs in Node. */
+/** The command that starts a driver written for Node.js. */
 export function nodeProgram(name: string): readonly [string, string] {
   return [process.execPath, clientProgram(`${name}.${isBuilt ? 'js' : 'ts'}`)]
 }
 
-/** Kafka's jars: those of an installation, else those that the compatibility tests fetched. */
+/** The directory of Kafka's jars: under `KAFKA_HOME` if set, otherwise where the compatibility tests download them. */
 function kafkaLibraries(): string {
   const home = process.env['KAFKA_HOME']
   if (home !== undefined && home !== '') return path.join(home, 'libs')
@@ -60,7 +60,7 @@ export const idempotentClient = {
 
 export const loadClients: Readonly<Record<LoadClientName, LoadClient>> = {
   chronik: { ...idempotentClient, command: () => nodeProgram('chronik'), missing: () => Promise.resolve(undefined) },
-  // Each record has a process, and so a producer id, of its own.
+  // Each record is sent by its own process, and therefore with its own producer id.
   kcat: {
     ...idempotentClient,
     ordered: false,
@@ -113,6 +113,6 @@ async function works(command: string, args: readonly string[]): Promise<boolean>
   try {
     return (await run(command, args, { timeoutMs: 30_000 })).code === 0
   } catch {
-    return false // not installed, which is what was asked
+    return false // the command is not installed
   }
 }

@@ -1,12 +1,12 @@
-// What the load drivers in Node share: the line protocol with the harness, and sending at a rate.
+// Shared code of the Node.js load drivers: the line protocol with the harness, and rate-limited sending.
 //
-// Arguments: BOOTSTRAP TOPIC PARTITIONS NAME RECORD_BYTES TIMEOUT_MS ACKS [LINGER_MS]. LINGER_MS, which librdkafka and Java know, is how
-// long a record waits for others. Record n goes to partition n modulo PARTITIONS, has the key `key-<partition>` and the value `NAME/n`,
-// a line feed, and `x` up to RECORD_BYTES.
-// LOAD_ACCESS in the environment names files with more settings (DriverOptions.accessFiles).
-// Standard input: `send COUNT RATE` (a second; 0: as fast as can be), `stop` (no more of them). Its end ends the driver.
-// Standard output: `ready`; `sent N PARTITION T`; `ok N OFFSET T` (-1: not told); `no N refused|unknown T TEXT`; `done` when
-// every record of a `send` is settled. T is the wall clock in milliseconds. The Python and Java drivers speak the same.
+// Arguments: BOOTSTRAP TOPIC PARTITIONS NAME RECORD_BYTES TIMEOUT_MS ACKS [LINGER_MS]. LINGER_MS is the producer's `linger.ms`
+// (librdkafka and Java only). Record n goes to partition n modulo PARTITIONS. Its key is `key-<partition>`, and its value is `NAME/n`
+// and a line feed, padded with `x` to RECORD_BYTES.
+// The environment variable LOAD_ACCESS names files with more configs (DriverOptions.accessFiles).
+// Standard input: `send COUNT RATE` (per second; 0 is unlimited), `stop` (stop sending). The driver exits at end of input.
+// Standard output: `ready`; `sent N PARTITION T`; `ok N OFFSET T` (-1 if unknown); `no N refused|unknown T TEXT`; `done` when every
+// record of a `send` has an outcome. T is wall-clock time in milliseconds. The Python and Java drivers use the same protocol.
 
 import { createInterface } from 'node:readline'
 import { performance } from 'node:perf_hooks'
@@ -16,7 +16,7 @@ export interface LoadArguments {
   readonly bootstrap: string
   readonly topic: string
   readonly partitions: number
-  /** Unique in the run. */
+  /** The driver's name, unique within the run. */
   readonly name: string
   readonly recordBytes: number
   /** How long the client may try to deliver a record. */
@@ -30,7 +30,7 @@ export interface LoadRecord {
   readonly value: string
 }
 
-/** Why a record was not acknowledged. */
+/** A failed delivery. `fate` says whether the record was definitely refused or its outcome is unknown. */
 export class NotAcknowledged extends Error {
   readonly fate: 'refused' | 'unknown'
   constructor(fate: 'refused' | 'unknown', message: string) {
@@ -63,7 +63,10 @@ export function recordOf(given: LoadArguments, n: number): LoadRecord {
 
 const TICK_MS = 4
 
-/** `deliver` resolves with the offset, or rejects, with NotAcknowledged where it knows more than that it failed. */
+/**
+ * Sends records on the harness's command. `deliver` resolves with the offset or rejects, with `NotAcknowledged` if it knows the
+ * record's fate.
+ */
 export class Load {
   readonly #given: LoadArguments
   readonly #deliver: (record: LoadRecord) => Promise<number>

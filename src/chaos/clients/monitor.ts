@@ -1,5 +1,5 @@
-// Asks every running node for its metadata every few milliseconds and keeps what changed and when: who leads, who is in sync, as
-// clients are told. Times are of the answers, on the wall clock.
+// Polls every running node for metadata every few milliseconds, and logs each change of leader or ISR as clients see it. Timestamps
+// are the wall-clock times of the responses.
 
 import { BrokerConnection, CONNECTION_DEFAULTS } from '../../client/connection.ts'
 import type { ClientEnv } from '../../client/client-env.ts'
@@ -12,14 +12,14 @@ import { nowMs } from './load.ts'
 
 export interface Seen {
   readonly atMs: number
-  /** Who said so. */
+  /** The node that reported this state. */
   readonly node: number
   readonly partition: number
-  /** -1: none. */
+  /** -1 if the partition has no leader. */
   readonly leader: number
   readonly epoch: number
   readonly replicas: readonly number[]
-  /** Ascending. */
+  /** Sorted by node id. */
   readonly isr: readonly number[]
 }
 
@@ -34,7 +34,7 @@ export class Monitor {
   readonly #isRunning: (node: number) => boolean
   readonly #askEveryMs: number
   readonly #log: Seen[] = []
-  /** `node partition` → the latest. */
+  /** The latest observation, keyed by `<node> <partition>`. */
   readonly #latest = new Map<string, Seen>()
   readonly #loops: Promise<void>[] = []
   #closed = false
@@ -44,7 +44,7 @@ export class Monitor {
     options: {
       readonly topic: string
       readonly nodes: ReadonlyMap<number, NetAddress>
-      /** Whether it makes sense to ask that node. */
+      /** Nodes for which this returns false are not polled. */
       readonly isRunning: (node: number) => boolean
       readonly askEveryMs?: number
     },
@@ -57,7 +57,7 @@ export class Monitor {
     for (const node of options.nodes.keys()) this.watch(node)
   }
 
-  /** Asks one of `nodes` for as long as it is among them. To be called for a node that has joined. */
+  /** Polls the node for as long as it is in `nodes`. Call this when a node joins. */
   watch(node: number): void {
     this.#loops.push(this.#watch(node, this.#nodes.get(node)!))
   }
@@ -67,7 +67,7 @@ export class Monitor {
     return this.#log
   }
 
-  /** What the node said last; undefined also once it has been found not to answer. */
+  /** The node's latest report for the partition, or undefined if there is none or the node has stopped responding. */
   view(node: number, partition: number): Seen | undefined {
     return this.#latest.get(`${node} ${partition}`)
   }
@@ -76,12 +76,12 @@ export class Monitor {
     return [...this.#nodes.keys()].flatMap((node) => this.view(node, partition) ?? [])
   }
 
-  /** The leader of the newest epoch that anyone names; -1: none. */
+  /** The leader in the highest epoch that any node reports, or -1 if there is none. */
   leader(partition: number): number {
     return this.views(partition).toSorted((a, b) => b.epoch - a.epoch)[0]?.leader ?? -1
   }
 
-  /** What keeps these nodes from naming a leader and all replicas in sync, for every partition; empty when nothing does. */
+  /** Describes each partition for which one of `nodes` does not report a leader and a full ISR. Empty if all do. */
   #missing(partitions: readonly number[], nodes: readonly number[]): string[] {
     return partitions.flatMap((partition) =>
       nodes.flatMap((id) => {
@@ -110,7 +110,7 @@ export class Monitor {
     return poll(realTime, { ...limits, delay: ASK_EVERY_MS, until }, () => this.#missing(partitions, nodes()))
   }
 
-  /** The first change at or after `fromMs` for which `wanted` holds, now or once it comes. */
+  /** Returns the first change at or after `fromMs` that satisfies `wanted`, waiting for it if necessary. */
   async when(what: string, fromMs: number, timeoutMs: number, wanted: (seen: Seen) => boolean): Promise<Seen> {
     const loop = new RetryLoop(realTime, { delay: ASK_EVERY_MS, timeoutMs })
     let next = 0

@@ -50,7 +50,7 @@ async function settled(call: () => Promise<void>): Promise<void> {
   }
 }
 
-/** Whether it committed. */
+/** Processes `records` in one transaction and returns whether it committed. A `doomed` one is aborted on purpose. */
 async function transact(records: readonly ConsumedRecord[], doomed: boolean): Promise<boolean> {
   await settled(() => producer.begin())
   try {

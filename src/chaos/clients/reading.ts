@@ -1,5 +1,4 @@
-// Reads a partition as it lies in the log, batch by batch, without the consumer's help: for the last reading, and to see that
-// bytes once served never change.
+// Reads a partition's raw batches without the consumer. Used for the final read, and to check that served bytes never change.
 
 import { crc32c } from '../../base/crc32c.ts'
 import { isTransient, throwIfError } from '../../client/client-error.ts'
@@ -11,7 +10,7 @@ import { recordsOf, type LogRecord } from '../../records/read.ts'
 import type { Bytes, SeenRecord } from '../history/history.ts'
 import { crcOf, tokenOf } from '../history/tokens.ts'
 
-/** Later versions name topics by id only. */
+/** Later versions identify topics by id only. */
 const FETCH_VERSION_MAX = 12
 
 export interface Fetched {
@@ -19,7 +18,7 @@ export interface Fetched {
   readonly highWatermark: number
   readonly records: readonly SeenRecord[]
   readonly batches: Bytes['batches']
-  /** After the last batch. */
+  /** The offset after the last batch. */
   readonly next: number
 }
 
@@ -29,12 +28,12 @@ export interface LogPlace {
   readonly offset: number
 }
 
-/** One answer, from `offset` on; where it fails, the next call finds the leader anew. Throws KafkaError, RequestError. */
+/** Sends one fetch to the leader. After a failure, the next call looks up the leader again. Throws `KafkaError` or `RequestError`. */
 export function fetchRaw(cluster: Cluster, at: LogPlace, incarnation = at.topic): Promise<Fetched> {
   return fromLeader(cluster, at, (connection) => fetchOn(connection, at, incarnation))
 }
 
-/** What `ask` gets from the leader of the partition, as it is known; after a failure that passes it is looked for anew. */
+/** Runs `ask` on a connection to the partition's cached leader. A transient failure refreshes the metadata. */
 export async function fromLeader<T>(
   cluster: Cluster,
   { topic, partition }: LogPlace,
@@ -46,19 +45,19 @@ export async function fromLeader<T>(
   try {
     return await ask(connection)
   } catch (error) {
-    // A leader that resigned (it found a damaged range, say) may be leader again much later, or never.
+    // A leader that resigned, for example after finding corrupt data, may not lead again for a long time.
     if (isTransient(error)) await cluster.refresh([topic])
     throw error
   }
 }
 
-/** The same as `fetchRaw` from one node, whoever leads. */
+/** Like `fetchRaw`, but fetches from the given node whether or not it is the leader. */
 export async function fetchOn(connection: BrokerConnection, at: LogPlace, incarnation = at.topic): Promise<Fetched> {
   const { bytes, ...ends } = await fetchBytes(connection, at)
   return { ...ends, ...seenIn(bytes, incarnation, at.partition, at.offset) }
 }
 
-/** Batches as they are served, the last of them perhaps cut off. */
+/** Fetches raw batch bytes. The last batch may be truncated. */
 export async function fetchBytes(
   connection: BrokerConnection,
   { topic, partition, offset }: LogPlace,
@@ -82,7 +81,7 @@ export async function fetchBytes(
   return { logStart, highWatermark, bytes: found.records ?? new Uint8Array(0) }
 }
 
-/** The batches, and the records from `from` on, as the history names them. */
+/** Parses fetched bytes into the history's form: the batches, and the records from offset `from` on. */
 export function seenIn(
   bytes: Uint8Array,
   topic: string,
@@ -109,11 +108,11 @@ export interface ServedBatch {
   readonly last: number
   readonly producerId: number
   readonly bytes: Uint8Array
-  /** Those that were asked for; none of a marker. */
+  /** The records at or after the fetch offset. Empty for a control batch. */
   readonly records: readonly LogRecord[]
 }
 
-/** What an answer holds from `from` on, but for a batch that is cut off. */
+/** Yields the complete batches of a fetch response, with their records from offset `from` on. */
 export function* wholeBatches(bytes: Uint8Array, from: number): Generator<ServedBatch, void> {
   for (let at = 0; ;) {
     const length = wholeBatchBytesAt(bytes, at)

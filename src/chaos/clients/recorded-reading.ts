@@ -1,10 +1,10 @@
-// The whole topic read by the project's client or by librdkafka, with what they found put into the history.
+// Reads the whole topic with Chronik's client or with librdkafka, and adds the result to the history.
 
 import type { ClientEnv } from '../../client/client-env.ts'
 import type { Recorder } from '../history/recorder.ts'
 import { readWhole, readWithLibrdkafka, type TopicAt, type WholePartition, type WholeRecord } from './whole-log.ts'
 
-/** A reading while records are still written, as any consumer's. */
+/** Reads the topic while producers are still writing, and records the result as an ordinary consumer's poll. */
 export async function recordReading(env: ClientEnv, recorder: Recorder, where: TopicAt): Promise<void> {
   const { topic } = where
   const begun = recorder.begin('passing-reader')
@@ -13,7 +13,7 @@ export async function recordReading(env: ClientEnv, recorder: Recorder, where: T
     partition.records.map(({ offset, token: value, crc }) => ({ topic, partition: i, offset, value, crc })),
   )
   recorder.end(begun, { kind: 'poll', records })
-  // The next one begins at the start again.
+  // Reset the reader's position, because its next read starts from the beginning again.
   recorder.note('passing-reader', { kind: 'assign', positions: [] })
 }
 
@@ -36,7 +36,7 @@ export async function recordWhole(env: ClientEnv, recorder: Recorder, where: Top
   return whole
 }
 
-/** Up to where `whole` ends. */
+/** Reads the topic with librdkafka up to the end offsets of `whole`, and records the result in the history. */
 export async function recordLibrdkafka(
   recorder: Recorder,
   where: TopicAt,

@@ -1,5 +1,5 @@
-// A whole topic, read from its start to its end: by the project's own client from the leaders, and by librdkafka. Of every record
-// there is enough to compare the two: where it is, and a digest of its key, value, headers and timestamp.
+// Reads a topic from start to end, with Chronik's client and with librdkafka. Each record keeps enough to compare the two reads: its
+// offset, and a digest of its key, value, headers and timestamp.
 
 import { crc32 } from 'node:zlib'
 import type { Cluster } from '../../client/cluster.ts'
@@ -25,18 +25,18 @@ export interface WholeRecord {
   readonly offset: number
   /** The first line of the value. */
   readonly token: string
-  /** `TIMESTAMP CRC`, the same for each reader. */
+  /** `TIMESTAMP CRC`, computed identically by both readers. */
   readonly digest: string
 }
 
 export interface WholePartition {
   readonly logStart: number
   readonly highWatermark: number
-  /** `crc`: as senders compute it (`crcOf`). */
+  /** `crc` is the checksum that producers compute with `crcOf`. */
   readonly records: readonly (WholeRecord & { readonly crc: number; readonly producerId: number })[]
 }
 
-/** By partition. Throws when a partition can't be read to its end. */
+/** Reads the whole topic, indexed by partition. Throws if a partition can't be read to its end. */
 export async function readWhole(env: ClientEnv, where: TopicAt): Promise<WholePartition[]> {
   const { topic } = where
   return withClusterAt(env, where.bootstrap, async (cluster) => {
@@ -70,7 +70,7 @@ async function readPartition(cluster: Cluster, topic: string, partition: number,
   return { logStart, highWatermark, records }
 }
 
-/** The offset after the last whole batch. */
+/** Appends the fetched records to `records`, and returns the offset after the last complete batch. */
 function take(bytes: Uint8Array, from: number, records: WholePartition['records'][number][]): number {
   let next = from
   for (const { last, producerId, records: found } of wholeBatches(bytes, from)) {
@@ -84,7 +84,7 @@ function take(bytes: Uint8Array, from: number, records: WholePartition['records'
   return next
 }
 
-/** As in clients/reader.py: each part with its length before it, -1 for none. */
+/** Must match clients/reader.py: each part is prefixed with its length, or -1 for null. */
 function digestOf({ timestampMs, key, value, headers }: LogRecord): string {
   let crc = part(key, 0)
   crc = part(value, crc)
@@ -99,7 +99,7 @@ function part(bytes: Uint8Array | null, before: number): number {
   return bytes === null ? crc : crc32(bytes, crc)
 }
 
-/** By partition, up to these ends. Throws when librdkafka can't read them. */
+/** Reads each partition with librdkafka up to its offset in `ends`. Throws if that fails. */
 export async function readWithLibrdkafka(
   { bootstrap, topic }: TopicAt,
   ends: readonly number[],

@@ -1,5 +1,5 @@
-// A cluster that is lost with all its disks, and one of another size that is filled from its backup: what the scenario does, and what of
-// it the checks must know.
+// The disaster scenario: destroys a cluster with all its disks, restores its backup into a cluster of a different size, and records
+// what the checks need to know.
 
 import path from 'node:path'
 import { OpenBackup } from '../../backup/open-backup.ts'
@@ -26,15 +26,15 @@ import { realTime } from '../processes/process.ts'
 import { Deadline } from '../../env/retry.ts'
 import { GroupReader } from './group-reader.ts'
 
-/** What was lost, and when it was back. Times are in milliseconds since 1970. */
+/** One cluster loss and its recovery. Times are Unix times in milliseconds. */
 export interface Loss extends LossFacts {
-  /** The first of the nodes. */
+  /** The fault entry of the first destroyed node. */
   readonly fault: Break
   readonly struckMs: number
-  /** Undefined: it did not come so far. */
+  /** Undefined if the run did not get that far. */
   firstReadMs: number | undefined
   restoredMs: number | undefined
-  /** Who writes to the next cluster. */
+  /** The load driver that writes to the replacement cluster. */
   nextDriver: Driver | undefined
 }
 
@@ -44,17 +44,17 @@ export interface DisasterOptions {
   readonly options: ChaosOptions
   readonly opening: Opening
   readonly parts: StageParts
-  /** Whoever reads all the time begins anew. */
+  /** Called after the move to the replacement cluster, so that continuous readers restart. */
   readonly moved: () => Promise<void>
 }
 
-/** What was acknowledged longer ago is in the backup. */
+/** The backup must contain everything that was acknowledged longer ago than this. */
 export const BEHIND_MS_MAX = 10_000
 
 const SIZES = [1, 3, 5]
 const COPY_MS_MAX = 60_000
 const RESTORE_MS_MAX = 120_000
-/** What has arrived at a client when its cluster is lost is still told. */
+/** The time that a client gets to report the responses it had already received when its cluster was destroyed. */
 const LAST_WORDS_MS = 200
 const LOOK_MS = 20
 
@@ -74,18 +74,18 @@ export class Disaster {
     return storeOf(this.#options.options)
   }
 
-  /** Another one for each cluster. */
+  /** The backup name, which differs for each cluster. */
   get #name(): string {
     return `cluster-${this.losses.length + 1}`
   }
 
-  /** No cluster is there, or it does not have everything yet. */
+  /** True from the loss of a cluster until its restore is complete. */
   get isOpen(): boolean {
     const last = this.losses.at(-1)
     return last !== undefined && last.restoredMs === undefined
   }
 
-  /** Resolves when the first copy is complete; the backup goes on. */
+  /** Starts the continuous backup and resolves once its first copy is complete. */
   async backUp(): Promise<void> {
     const { parts } = this.#options
     const http = [...parts.subject.http.values()].map(hostPort).join(',')
@@ -99,7 +99,7 @@ export class Disaster {
     }
   }
 
-  /** All nodes, their disks and the backup's process are gone at once. Returns how many milliseconds the backup does not have. */
+  /** Destroys all nodes and their disks, and kills the backup process. Returns how many milliseconds the backup is behind. */
   async strike(stage: Stage): Promise<number> {
     const { parts } = this.#options
     const { driver, journal } = parts
@@ -123,7 +123,7 @@ export class Disaster {
     return fault.fromMs - upToMs
   }
 
-  /** Starts a cluster of another size and restores the backup into it, where the load goes on. */
+  /** Starts a cluster of a different size, restores the backup into it and resumes the load there. */
   async restore(stage: Stage): Promise<void> {
     const { parts, opening, options } = this.#options
     const loss = this.losses.at(-1)
@@ -142,7 +142,7 @@ export class Disaster {
     await stage.whole()
   }
 
-  /** Until everything is there. */
+  /** Waits for the restore to complete. */
   async #end(loss: Loss, restore: CommandProcess): Promise<void> {
     const { stopping } = this.#options.parts
     const timer = setTimeout(() => void over(restore.kill()), RESTORE_MS_MAX)
@@ -155,7 +155,7 @@ export class Disaster {
     }
   }
 
-  /** As soon as the topic is there, somebody reads it and the load goes on. */
+  /** Starts reading and resumes the load as soon as all partitions have a leader. */
   async #follow(loss: Loss, restore: CommandProcess): Promise<void> {
     const { parts, opening, recorder } = this.#options
     const isThere = (): boolean => parts.partitions.every((which) => parts.monitor.leader(which) > 0)
@@ -171,7 +171,7 @@ export class Disaster {
     loss.firstReadMs = await first
   }
 
-  /** When the first record of any partition was read; undefined: the restore failed before. */
+  /** Returns the time at which a record was first readable in any partition, or undefined if the restore failed first. */
   async #firstRead(restore: CommandProcess): Promise<number | undefined> {
     const { env, options, parts } = this.#options
     const { topic } = options
@@ -206,13 +206,13 @@ export class Disaster {
     return new CommandProcess([...options.program, ...args], logFile)
   }
 
-  /** Of the backup; undefined: it is not complete. */
+  /** The time up to which the backup is complete, or undefined if it has no complete copy yet. */
   async #upToMs(): Promise<number | undefined> {
     const store = new DirectoryStore(this.#store, this.#options.env)
     return (await OpenBackup.open(store, { backup: this.#name }))?.upToMs
   }
 
-  /** Fails where the group could not go on. */
+  /** Throws if the consumer group failed while reading. */
   async close(): Promise<void> {
     await this.#backup?.kill()
     await this.#restore?.kill()

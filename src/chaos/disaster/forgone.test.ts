@@ -10,17 +10,17 @@ const TOPIC = { topic: 'orders', partition: 0 }
 const GROUP = 'readers'
 
 interface Told {
-  /** The client tells no offsets. */
+  /** True if the client does not report offsets. */
   readonly isSilent?: boolean
-  /** Of the old cluster's ten records, acknowledged at 0, 10, … 90 ms, these are in the new one, which then has two more. */
+  /** Which of the old cluster's ten records (acknowledged at 0, 10, … 90 ms) were restored. The new cluster then gets two more. */
   readonly restored: readonly number[]
   readonly upToMs: number
-  /** What the group had committed at 50 and at 90 ms, and what the new cluster says. */
+  /** The offsets that the group committed at 50 ms and at 90 ms. */
   readonly commits?: readonly [number, number]
   readonly committed?: number
 }
 
-/** What the checks find after a disaster, and how many records were forgone. */
+/** Returns the anomalies found after a disaster, and the number of records that were acceptably lost. */
 function judged({ isSilent = false, restored, upToMs, commits, committed }: Told): readonly (string | number)[] {
   const recorder = new Recorder(() => 0)
   const write = (value: string, offset: number): void => {
@@ -67,24 +67,24 @@ function judged({ isSilent = false, restored, upToMs, commits, committed }: Told
 
 const first = (count: number): number[] => Array.from({ length: count }, (_, n) => n)
 
-test('what was acknowledged after the moment of the backup may be gone, and its offsets may be used again', () => {
+test("records acknowledged after the backup's recovery point may be lost, and their offsets may be reused", () => {
   assert.deepEqual(judged({ restored: first(7), upToMs: 65 }), [3])
   assert.deepEqual(judged({ restored: first(10), upToMs: 65 }), [0])
   assert.deepEqual(judged({ isSilent: true, restored: first(8), upToMs: 65 }), [2])
 })
 
-test('what was acknowledged before must be there', () => {
+test('records acknowledged before the recovery point must be restored', () => {
   const [forgone, ...found] = judged({ restored: first(6), upToMs: 65 })
   assert.equal(forgone, 3)
   assert.ok(found.includes('lost-write'), String(found))
 })
 
-test('a hole is a loss, whenever its record was acknowledged', () => {
+test('a gap is a lost write, regardless of when its record was acknowledged', () => {
   const [, ...found] = judged({ restored: [0, 1, 2, 3, 4, 5, 6, 8], upToMs: 65 })
   assert.ok(found.includes('lost-write'), String(found))
 })
 
-test('a committed offset is the last that was acknowledged before, or a later one', () => {
+test('a restored committed offset is the last one acknowledged before the recovery point, or a later one', () => {
   const told = { restored: first(7), upToMs: 65, commits: [5, 7] } as const
   assert.deepEqual(judged({ ...told, committed: 5 }), [3])
   assert.deepEqual(judged({ ...told, committed: 7 }), [3])

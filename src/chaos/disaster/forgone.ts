@@ -1,6 +1,6 @@
-// What went with a lost cluster by right: what was acknowledged after the last moment that its backup has whole. A backup ends somewhere in
-// each partition; what lay beyond is taken out of the history, unless it was acknowledged before that moment. Everything else is
-// judged as if nothing had happened.
+// Determines which records a destroyed cluster was allowed to lose: those acknowledged after its backup's recovery point. Records
+// beyond the backup's end in each partition are removed from the history, unless they were acknowledged before that point. The rest
+// of the history is checked as if there had been no disaster.
 
 import type { Driver } from '../clients/driver.ts'
 import type { WholePartition } from '../clients/whole-log.ts'
@@ -9,29 +9,29 @@ import { type History, type HistoryOperation, nameOf, type SeenRecord } from '..
 import type { AcknowledgedCommit } from './group-reader.ts'
 
 export interface LossFacts {
-  /** Everything that was acknowledged before must be in the next cluster. */
+  /** The recovery point: every record acknowledged before this time must be in the replacement cluster. */
   readonly upToMs: number
-  /** The same for committed offsets, which a backup reads less often: a group that reads some records again loses nothing. */
+  /** The recovery point of committed offsets. They are backed up less often, because re-reading some records loses nothing. */
   readonly committedUpToMs: number
   readonly driver: Pick<Driver, 'name' | 'deliveries'>
   readonly commits: readonly AcknowledgedCommit[]
 }
 
 export interface Owed {
-  /** What is to be checked. */
+  /** The history to check, adjusted for the permitted losses. */
   readonly history: History
-  /** Values that were acknowledged and need not be there, and are not. */
+  /** The values that were acknowledged and then acceptably lost. */
   readonly forgone: ReadonlySet<string>
   readonly anomalies: readonly Anomaly[]
 }
 
-/** `whole`: the log in the end, by partition. */
+/** Adjusts `history` for what the disasters were allowed to lose. `whole` is the final log, indexed by partition. */
 export function owedAfter(losses: readonly LossFacts[], history: History, whole: readonly WholePartition[]): Owed {
   const values = new Set(whole.flatMap(({ records }) => records.map(({ token }) => token)))
   return losses.reduce<Owed>(
     (owed, loss, i) => {
       const senders = new Set(losses.slice(0, i + 1).map(({ driver }) => driver.name))
-      // Each cluster is asked once, before anything is committed there.
+      // Committed offsets are fetched once per cluster, before anything is committed there.
       const asked = history.filter(({ kind }) => kind === 'committed')[i + 1]
       const next = afterLoss(loss, owed.history, { ends: endsOf(senders, whole), values, asked })
       return {
@@ -44,7 +44,7 @@ export function owedAfter(losses: readonly LossFacts[], history: History, whole:
   )
 }
 
-/** By partition: the offset after the last record that came from the lost cluster. */
+/** For each partition, the offset after the last record that came from the lost cluster. */
 function endsOf(senders: ReadonlySet<string>, whole: readonly WholePartition[]): number[] {
   return whole.map(({ records }) => {
     const last = records.findLast(({ token }) => senders.has(token.split('/')[0] ?? ''))
@@ -53,11 +53,11 @@ function endsOf(senders: ReadonlySet<string>, whole: readonly WholePartition[]):
 }
 
 interface NextCluster {
-  /** Of what was restored, by partition. */
+  /** The end offset of the restored data in each partition. */
   readonly ends: readonly number[]
-  /** All that it has in the end. */
+  /** All values in the final log. */
   readonly values: ReadonlySet<string>
-  /** What it told of committed offsets; undefined: nobody asked. */
+  /** The operation that fetched this cluster's committed offsets, or undefined if there was none. */
   readonly asked: HistoryOperation | undefined
 }
 
@@ -65,7 +65,7 @@ function afterLoss(loss: LossFacts, history: History, { ends, values, asked }: N
   const { driver, upToMs } = loss
   const beyond = driver.deliveries.filter(({ n, partition, offset, outcome, settledMs = Infinity }) => {
     if (outcome !== 'ok') return true
-    // Some clients tell no offsets.
+    // Some clients do not report offsets.
     const isGone = offset < 0 ? !values.has(`${driver.name}/${n}`) : offset >= (ends[partition] ?? 0)
     return isGone && settledMs >= upToMs
   })
@@ -94,7 +94,7 @@ function afterLoss(loss: LossFacts, history: History, { ends, values, asked }: N
         return { ...op, records: op.records.filter(isThere) }
       case 'commit': {
         if (op.invoked > (asked?.invoked ?? Infinity)) return op
-        // A group that was further stands at the end.
+        // A commit beyond the restored data is clamped to its end offset.
         const positions = op.positions.map((one) =>
           isBehindEnd(one) ? one : { ...one, offset: ends[one.partition] ?? 0 },
         )

@@ -1,5 +1,4 @@
-// A group that reads everything as it comes and commits how far it is, close to the end of the log: what it is told must be true in the
-// next cluster, too.
+// A consumer group that tails the topic and commits its offsets, so that the checks can verify them in the restored cluster.
 
 import { Cluster } from '../../client/cluster.ts'
 import type { ClientEnv } from '../../client/client-env.ts'
@@ -21,12 +20,12 @@ const REST_MS = 50
 
 /** A commit that was acknowledged. */
 export interface AcknowledgedCommit {
-  /** Its number in the history. */
+  /** The commit's invocation number in the history. */
   readonly invoked: number
   readonly atMs: number
 }
 
-/** An earlier try may still take effect later, so the history says whether there was one. */
+/** Counts attempts. An earlier attempt may still take effect later, so the history records whether a commit was retried. */
 class CountingCoordinator extends Coordinator {
   requests = 0
 
@@ -53,7 +52,7 @@ export class GroupReader {
     this.#coordinator = new CountingCoordinator(this.#cluster, GROUP)
     this.#recorder = recorder
     this.#reading = this.#read(where)
-    this.#reading.catch(() => undefined) // told to whoever closes it
+    this.#reading.catch(() => undefined) // `close()` reports the error
   }
 
   async #read({ topic, partitions }: TopicAt): Promise<void> {
@@ -76,7 +75,7 @@ export class GroupReader {
     }
   }
 
-  /** By partition; -1: nothing. */
+  /** Fetches the committed offset of each partition, or -1 if it has none. */
   async #committed(all: readonly { readonly topic: string; readonly partition: number }[]): Promise<readonly number[]> {
     const { requestTimeoutMs } = this.#cluster
     const begun = this.#recorder.begin(GROUP)
@@ -102,7 +101,7 @@ export class GroupReader {
     this.commits.push({ invoked: begun.invoked, atMs: nowMs() })
   }
 
-  /** Fails with what ended the reading before, which nothing should. */
+  /** Stops reading. Throws if the read loop had failed, which should never happen. */
   async close(): Promise<void> {
     this.#closed = true
     this.#consumer.wakeUp()
@@ -113,7 +112,7 @@ export class GroupReader {
     }
   }
 
-  /** Its cluster is gone. */
+  /** Closes the client without waiting, for use when its cluster has been destroyed. */
   abandon(): void {
     this.#closed = true
     this.#consumer.close()

@@ -1,10 +1,10 @@
-// How much a disaster took, and how long until things went on in the next cluster.
+// Report figures for disasters: how much time the backup was missing, and how long recovery took.
 
 import type { Break } from '../journal.ts'
 import type { Failover, FailoverKind } from '../report-data.ts'
 import type { Loss } from './disaster.ts'
 
-/** `breaks`: in the order of the report's faults. */
+/** `breaks` must be in the order of the report's faults. */
 export function restoresOf(losses: readonly Loss[], breaks: readonly Break[]): Failover[] {
   return losses.flatMap((loss) => {
     const { struckMs, upToMs, firstReadMs, restoredMs } = loss

@@ -1,4 +1,4 @@
-// The one directory that outlives a disaster: an object store with the backups, and with old records of topics that are tiered.
+// The only directory that survives a disaster: an object store that holds the backups and tiered storage.
 
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'
@@ -6,8 +6,8 @@ import { Prng } from '../../env/sim/prng.ts'
 import type { ChaosOptions } from '../options.ts'
 
 /**
- * So little that most records go through the store while the scenario runs. Segments roll by time: a small `segment.bytes` would refuse
- * the large batches that clients build while they wait for a restore.
+ * These limits are so low that most records reach tiered storage during the scenario. Segments roll by time, because a small
+ * `segment.bytes` would reject the large batches that clients build while they wait for a restore.
  */
 const SEGMENT_MS = 1_500
 const LOCAL_BYTES = 65_536
@@ -16,14 +16,14 @@ export function storeOf({ directory }: Pick<ChaosOptions, 'directory'>): string 
   return path.join(directory, 'store')
 }
 
-/** Flags of a node. */
+/** Creates the store's directory and returns the node flags that select it. */
 export function storeSettings(options: Pick<ChaosOptions, 'directory'>): string[] {
   const store = storeOf(options)
   mkdirSync(store, { recursive: true })
   return ['--set', `chronik.object.store=file://${store}`]
 }
 
-/** With every other seed the topic keeps its old records in the store. */
+/** The topic's configs. Half of all seeds enable tiered storage. */
 export function configsOfTopic({ seed }: Pick<ChaosOptions, 'seed'>): Record<string, string> {
   if (new Prng(`tiered ${seed}`).chance(0.5)) return {}
   return {

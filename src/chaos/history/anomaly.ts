@@ -1,46 +1,46 @@
-// What a checker found, in plain words.
+// The anomalies that the history checkers report.
 
 import type { HistoryOperation } from './history.ts'
 
-/** The first names are those of Jepsen's Kafka workload; the later ones are ours. */
+/** The first names come from Jepsen's Kafka workload. The later ones are specific to Chronik. */
 export type AnomalyName =
-  /** Acknowledged, below the highest offset read, and not there. */
+  /** An acknowledged record is missing below the highest offset that was read. */
   | 'lost-write'
-  /** Acknowledged, and never read by anyone: a lost tail shows only so. */
+  /** An acknowledged record was never read. This is the only symptom of a lost log tail. */
   | 'unseen'
   /** One value at several offsets, although its producer was idempotent. */
   | 'duplicate'
   /** One offset with several values. */
   | 'inconsistent-offsets'
-  /** One process sent two records one after the other, and their offsets are the other way round. */
+  /** A process sent two records in sequence, but their offsets are in reverse order. */
   | 'nonmonotonic-send'
   | 'int-nonmonotonic-send'
-  /** One process was given an offset again, or an earlier one, without having asked for it. */
+  /** A consumer received the same or an earlier offset without seeking. */
   | 'nonmonotonic-poll'
   | 'int-nonmonotonic-poll'
-  /** One process was not given a record that lies between two that it was given. */
+  /** A consumer missed a record between two that it received. */
   | 'poll-skip'
   | 'int-poll-skip'
-  /** A write that certainly was not done was read. */
+  /** A write that definitely failed was read. */
   | 'aborted-read'
   /** A value was read that nobody wrote. */
   | 'phantom'
-  /** What was read differs from what was written. */
+  /** The bytes that were read differ from the bytes that were written. */
   | 'corrupted'
-  /** It was read once, and later it was not there. */
+  /** A record was read once and was missing later. */
   | 'vanished'
-  /** The same batch had other bytes when it was read again. */
+  /** A batch had different bytes when it was read again. */
   | 'changed-bytes'
-  /** Records went although nobody deleted them, or came back after they were deleted. */
+  /** Records were trimmed without a delete request, or reappeared after being deleted. */
   | 'unasked-trim'
   | 'untrimmed'
   | 'high-watermark-back'
-  /** A group committed past records that none of its members was given. */
+  /** A group committed past records that none of its members received. */
   | 'group-skip'
   /** A committed offset was read that had been overwritten, or never been written. */
   | 'stale-commit'
   | 'lost-commit'
-  /** The same for a setting, or for whether a topic exists. */
+  /** A read returned an outdated config, or an outdated answer about whether a topic exists. */
   | 'stale-read'
   | 'topic-resurrected'
   | 'producer-id-reused'
@@ -52,21 +52,21 @@ export type AnomalyName =
 
 export interface Anomaly {
   readonly name: AnomalyName
-  /** A partition, a group, a topic. */
+  /** The affected partition, group or topic. */
   readonly where: string
   readonly text: string
-  /** The records concerned, where it is about single ones. */
+  /** The affected records, if the anomaly concerns specific ones. */
   readonly records?: readonly AnomalyRecord[]
 }
 
 export interface AnomalyRecord {
   readonly partition: number
-  /** Null: none is known. */
+  /** Null if the offset is unknown. */
   readonly offset: number | null
   readonly value: string
 }
 
-/** "poll of consumer-2 at 1234 ms": how a text names an operation. */
+/** Names an operation in anomaly messages, for example "poll of consumer-2 at 1234 ms". */
 export function describe(op: HistoryOperation): string {
   return `${op.kind} of ${op.process} at ${op.invokedMs.toFixed(1)} ms`
 }

@@ -1,5 +1,5 @@
-// What else must not happen: a group that commits past unread records, a high watermark that moves back, bytes that change,
-// a deleted topic that comes back, a producer id given twice.
+// Checks for the remaining anomalies: a group that commits past unread records, a high watermark that moves back, batch bytes that
+// change, a deleted topic that reappears, and a producer id that is assigned twice.
 
 import { describe, type Anomaly } from './anomaly.ts'
 import type { Facts } from './facts.ts'
@@ -16,7 +16,7 @@ export function checkCluster(facts: Facts): Anomaly[] {
   ]
 }
 
-/** Records below a group's committed offset were given to some member before the commit. The groups begin at the log start. */
+/** Every record below a committed offset must have reached some member before the commit. Groups start at the log start offset. */
 function groupSkips(facts: Facts): Anomaly[] {
   const found: Anomaly[] = []
   const seen = new Map<string, Set<number>>()
@@ -50,7 +50,7 @@ function groupSkips(facts: Facts): Anomaly[] {
   return found
 }
 
-/** A poll counts when its records were handed out, a commit when it was asked for. */
+/** Orders a poll by its completion and a commit by its invocation. */
 function momentOf(op: { readonly kind: string; readonly invoked: number; readonly completed: number }): number {
   return op.kind === 'poll' ? op.completed : op.invoked
 }
@@ -120,7 +120,7 @@ function resurrectedTopics(history: History): Anomaly[] {
   return found
 }
 
-/** Given out twice, or found on the batches of two producers. */
+/** Finds producer ids that were assigned twice, or that appear in the batches of two producers. */
 function reusedIdentities(facts: Facts): Anomaly[] {
   const found: Anomaly[] = []
   const owners = new Map<number, string>()

@@ -1,4 +1,4 @@
-// The order of reads: a consumer is given every record of a partition from its place on, once, in order.
+// Checks read order: a consumer must receive every record of a partition from its position on, once and in order.
 
 import { describe, type Anomaly } from './anomaly.ts'
 import type { Facts, PartitionFacts } from './facts.ts'
@@ -17,7 +17,7 @@ export function checkPolls(facts: Facts): Anomaly[] {
   return found
 }
 
-/** Where one process stands: the next offset that it must be given. */
+/** A consumer's position: the next offset that it must receive, and the operation that set it. */
 interface Place {
   readonly next: number
   readonly poll: Poll | Assign
@@ -42,7 +42,7 @@ function checkProcess(facts: Facts, ops: readonly (Poll | Assign)[]): Anomaly[] 
       found.push(...inside(partition, op, records))
       const place = places.get(where)
       if (place !== undefined) found.push(...across(partition, op, first.offset, place))
-      // A group's member may lose a partition and get it back, further on, without a word to the recorder.
+      // Positions of group members are not tracked: a rebalance can move them without any entry in the history.
       if (op.group === undefined) places.set(where, { next: last.offset + 1, poll: op })
     }
   }
@@ -82,7 +82,7 @@ function across(partition: PartitionFacts, op: Poll, first: number, place: Place
   return [{ name: 'poll-skip', where, text }]
 }
 
-/** A poll may hand out what was fetched before the records were deleted; only what it asked for later must be gone. */
+/** Finds deleted records in the final read. Polls are exempt, because they may return records fetched before the deletion. */
 function untrimmed(partition: PartitionFacts, op: Poll | Final, records: readonly SeenRecord[]): Anomaly[] {
   if (op.kind === 'poll') return []
   const gone = partition.mustBeTrimmedBelow(op.invoked)

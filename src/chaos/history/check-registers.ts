@@ -1,5 +1,5 @@
-// What holds one value at a time: a group's committed offset, a setting, whether a topic exists. A read must give a value
-// that some write had put there and that no later acknowledged write had surely replaced.
+// Checks single-value registers: committed offsets, configs and topic existence. A read must return a value that some write stored
+// and that no later acknowledged write had definitely replaced.
 
 import type { Anomaly } from './anomaly.ts'
 import { type Commit, type History, type CallOutcome, nameOf } from './history.ts'
@@ -8,7 +8,7 @@ interface Write {
   readonly value: string
   readonly invoked: number
   readonly completed: number
-  /** Infinity for one that may take effect at any later time. */
+  /** The latest moment at which the write can take effect. Infinity if it was retried or its outcome is unknown. */
   readonly effectiveBy: number
 }
 
@@ -31,7 +31,7 @@ export function checkRegisters(history: History): Anomaly[] {
   return [...checkCommits(history), ...checkSettings(history)]
 }
 
-/** stale-commit and lost-commit. */
+/** Finds `stale-commit` and `lost-commit` anomalies. */
 function checkCommits(history: History): Anomaly[] {
   const registers = new Map<string, Register>()
   for (const op of history) {
@@ -60,7 +60,7 @@ function checkCommits(history: History): Anomaly[] {
   )
 }
 
-/** stale-read. The first thing seen of a setting may be anything. */
+/** Finds `stale-read` anomalies. A read before the first completed write may return any value. */
 function checkSettings(history: History): Anomaly[] {
   const registers = new Map<string, Register>()
   for (const op of history) {
@@ -103,16 +103,17 @@ function initial(value: string): Write {
   return { value, invoked: -1, completed: -1, effectiveBy: -1 }
 }
 
-/** The reads whose value no write can have put there at that time, with the values that were possible. */
+/** Returns the reads whose value no write can explain, each with the values that it could have returned. */
 function impossible(
   writes: readonly Write[],
   reads: readonly ReadOf[],
 ): { readonly read: ReadOf; readonly instead: readonly string[] }[] {
   const found: { read: ReadOf; instead: readonly string[] }[] = []
   for (const read of reads) {
-    // What was there before the first write may be found by one that lags.
+    // A stale read may return the unknown value from before the first write.
     if (read.stale === true && !writes.some((write) => write.value === read.value)) continue
-    // The latest beginning of a write that surely was done before the read began: what surely ended before that is gone.
+    // Find the latest invocation among the writes that completed before the read began. Any write that took effect before that has
+    // been overwritten.
     let lastDone = -1
     for (const write of writes) {
       if (write.completed < read.invoked) lastDone = Math.max(lastDone, write.invoked)

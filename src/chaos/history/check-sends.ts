@@ -1,4 +1,4 @@
-// The order of writes: what one process sent to one partition one after the other lies in the log in that order.
+// Checks write order: records that one process sent to one partition must appear in the log in the order they were sent.
 
 import { describe, type Anomaly } from './anomaly.ts'
 import { nameOf, type History, type Produce } from './history.ts'
@@ -61,7 +61,7 @@ function between(ops: readonly Produce[]): Anomaly[] {
   return found
 }
 
-/** Operations that can still tell something: a completed one with a lower offset than another completed one can't. */
+/** Prunes the earlier operations: one that completed before `next` began and has no higher offset cannot reveal anything new. */
 function kept<T extends { readonly op: Produce; readonly last: number }>(before: readonly T[], next: T): T[] {
   const list = before.filter((e) => e.last > next.last || e.op.completed > next.op.invoked)
   return [...list.slice(-64), next]

@@ -1,4 +1,4 @@
-// Writes against reads: what was acknowledged is there, once, at one place, as it was sent.
+// Checks writes against reads: each acknowledged record must be present exactly once, at one offset and unchanged.
 
 import { describe, type Anomaly, type AnomalyRecord } from './anomaly.ts'
 import type { Facts, PartitionFacts, Read, Sent } from './facts.ts'
@@ -12,12 +12,12 @@ export function checkWrites(facts: Facts): Anomaly[] {
   ])
 }
 
-/** An acks=0 write was promised nothing. */
+/** A write with acks=0 has no durability guarantee, so it does not count as acknowledged. */
 function isAcknowledged({ op, record }: Sent): boolean {
   return record.outcome === 'ok' && op.acks !== 0
 }
 
-/** lost-write and unseen. The final read is what counts where there is one; else anyone's reading does. */
+/** Finds `lost-write` and `unseen` anomalies. It uses the final read if there is one, and otherwise all reads. */
 function absent(partition: PartitionFacts, hasFinals: boolean): Anomaly[] {
   if (partition.deleted) return []
   const basis = hasFinals ? (partition.final?.records ?? []) : partition.reads.map((r) => r.record)
@@ -40,7 +40,7 @@ function absent(partition: PartitionFacts, hasFinals: boolean): Anomaly[] {
   return found
 }
 
-/** What a reader saw was committed, whatever its producer was told: it must still be there. */
+/** A record that a consumer read was committed, whatever its producer was told, so it must be in the final read. */
 function vanished(partition: PartitionFacts): Anomaly[] {
   const { final } = partition
   if (final === undefined || partition.deleted) return []
@@ -60,7 +60,7 @@ function vanished(partition: PartitionFacts): Anomaly[] {
   return found
 }
 
-/** duplicate and inconsistent-offsets. */
+/** Finds `duplicate` and `inconsistent-offsets` anomalies. */
 function places(partition: PartitionFacts): Anomaly[] {
   const offsetsOf = new Map<string, Set<number>>()
   const valuesAt = new Map<number, Set<string>>()
@@ -90,7 +90,7 @@ function places(partition: PartitionFacts): Anomaly[] {
   return found
 }
 
-/** aborted-read, phantom and corrupted. */
+/** Finds `aborted-read`, `phantom` and `corrupted` anomalies. */
 function contents(partition: PartitionFacts): Anomaly[] {
   const found: Anomaly[] = []
   const reported = new Set<string>()

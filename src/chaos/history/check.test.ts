@@ -1,5 +1,5 @@
-// The checker finds what is wrong and nothing else: correct histories of a random model are clean, and every kind of planted
-// error is found under its own name.
+// Tests the history checker: correct histories from a random model have no anomalies, and every kind of planted error is reported
+// under the right name.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -51,13 +51,13 @@ const poll = (...values: [number, string][]): HistoryOperation => ({
   ...span('reader'),
 })
 
-test('a lost write in the middle, and a lost tail, without a final read', () => {
+test('finds a lost write in the middle and a lost tail without a final read', () => {
   const history = [sent('a', 0), sent('b', 1), sent('c', 2), sent('d', 3), poll([0, 'a'], [2, 'c'])]
   assert.deepEqual(names(checkHistory(history)), ['lost-write', 'unseen', 'int-poll-skip'])
   assert.match(checkHistory(history)[0]?.text ?? '', /b was acknowledged at offset 1 .* up to offset 2/)
 })
 
-test('an indeterminate write may be there or not, but not in two places', () => {
+test('an indeterminate write may be present or absent, but not at two offsets', () => {
   const unsure = (outcome: 'indeterminate'): HistoryOperation => ({
     ...(sent('a', -1) as Extract<HistoryOperation, { kind: 'produce' }>),
     records: [{ ...at, value: 'a', offset: -1, outcome }],
@@ -68,7 +68,7 @@ test('an indeterminate write may be there or not, but not in two places', () => 
   assert.deepEqual(names(checkHistory(twice)), ['duplicate'])
 })
 
-test('what was deleted on purpose is no loss, and no skip', () => {
+test('deliberately deleted records count as neither lost nor skipped', () => {
   const trim: HistoryOperation = { kind: 'trim', ...at, offset: 2, outcome: 'ok', logStart: 2, ...span('admin') }
   const history = [sent('a', 0), sent('b', 1), trim, sent('c', 2), poll([2, 'c'])]
   const final: HistoryOperation = {
@@ -82,7 +82,7 @@ test('what was deleted on purpose is no loss, and no skip', () => {
   assert.deepEqual(checkHistory([...history, final]), [])
 })
 
-test('a deletion that nobody heard of excuses only what it deleted', () => {
+test('a deletion with an unknown outcome excuses only the records that it deleted', () => {
   const unsure = { outcome: 'indeterminate', ...span('admin') } as const
   const trim: HistoryOperation = { kind: 'trim', ...at, offset: 3, logStart: -1, ...unsure }
   const gone: HistoryOperation = { kind: 'delete', topic: at.topic, ...unsure }
@@ -100,7 +100,7 @@ test('a deletion that nobody heard of excuses only what it deleted', () => {
   assert.ok(names(checkHistory([...writes, gone, final(0, 0, 2)])).includes('lost-write'))
 })
 
-test('a group may be given records again after a rebalance, an assigned consumer may not', () => {
+test('a group may re-read records after a rebalance, but a manually assigned consumer may not', () => {
   const writes = [sent('a', 0), sent('b', 1)]
   const again = (group?: string): HistoryOperation[] =>
     [poll([0, 'a'], [1, 'b']), poll([0, 'a'])].map((op) =>
@@ -110,7 +110,7 @@ test('a group may be given records again after a rebalance, an assigned consumer
   assert.deepEqual(names(checkHistory([...writes, ...again()])), ['nonmonotonic-poll'])
 })
 
-test('a commit that was retried may take effect late, one that was not may not', () => {
+test('only a commit that was retried may take effect late', () => {
   const commit = (offset: number, retried: boolean): HistoryOperation => ({
     kind: 'commit',
     group: 'g',

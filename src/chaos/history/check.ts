@@ -1,4 +1,4 @@
-// All checks of a history of client operations. Names as in Jepsen's Kafka workload where it has them (jepsen-io/redpanda,
+// Runs all checks on a history of client operations. Anomaly names follow Jepsen's Kafka workload where possible (jepsen-io/redpanda,
 // workload/queue).
 
 import type { Anomaly } from './anomaly.ts'
@@ -10,7 +10,7 @@ import { checkWrites } from './check-writes.ts'
 import { gatherFacts } from './facts.ts'
 import type { History } from './history.ts'
 
-/** Empty when nothing is wrong. Pure: the same history gives the same anomalies, in the same order. */
+/** Returns the anomalies, if any. It is deterministic: the same history gives the same anomalies in the same order. */
 export function checkHistory(history: History): Anomaly[] {
   const facts = gatherFacts(history)
   return [

@@ -1,4 +1,4 @@
-// What a history says about each partition, gathered once for all checks.
+// Indexes a history by partition, once for all checks.
 
 import { partitionPoint } from '../../base/binary-search.ts'
 import type { TopicPartition } from '../../client/partition-offsets.ts'
@@ -28,15 +28,15 @@ export class PartitionFacts {
   readonly name: string
   readonly topic: string
   readonly partition: number
-  /** By value. */
+  /** The produced records, keyed by value. */
   readonly sent = new Map<string, Sent>()
   readonly reads: Read[] = []
   readonly trims: Trim[] = []
   readonly ends: End[] = []
   final: Final | undefined
-  /** The topic was deleted, or may have been: nothing is owed. */
+  /** True if the topic was or may have been deleted, so its records may be missing. */
   deleted = false
-  /** Since this moment records may expire. */
+  /** The moment from which retention may delete records. */
   expiringSince = Infinity
   #known: number[] | undefined
 
@@ -46,7 +46,7 @@ export class PartitionFacts {
     this.name = nameOf({ topic, partition })
   }
 
-  /** The offsets that are known to hold a record, ascending: acknowledged there, or read there. */
+  /** The sorted offsets that are known to hold a record, because a record was acknowledged or read there. */
   get known(): readonly number[] {
     if (this.#known === undefined) {
       const offsets = new Set<number>()
@@ -67,14 +67,14 @@ export class PartitionFacts {
   }
 
   /**
-   * Records below it may be gone on purpose for someone who looks no later than `moment`. A log start never moves back: what lies above
-   * the last one was never deleted, whatever was asked for.
+   * Records below the returned offset may be legitimately gone for a read at or before `moment`. The log start offset never
+   * decreases, so nothing above its final value was deleted, whatever was requested.
    */
   mayBeTrimmedBelow(moment: number): number {
     return Math.min(this.askedToTrimBelow(moment), this.final?.logStart ?? Infinity)
   }
 
-  /** No log start is above it at that moment. */
+  /** The highest log start offset that deletions and retention can justify at `moment`. */
   askedToTrimBelow(moment: number): number {
     const expires = this.expiringSince < Infinity && moment >= this.expiringSince
     let bound = expires ? this.#expiredBelow() : 0
@@ -85,7 +85,7 @@ export class PartitionFacts {
     return bound
   }
 
-  /** Records below it must be gone for someone who begins to look at `moment`. */
+  /** Records below the returned offset must be gone for a read that starts at `moment`. */
   mustBeTrimmedBelow(moment: number): number {
     let bound = 0
     for (const trim of this.trims) {
@@ -94,7 +94,7 @@ export class PartitionFacts {
     return bound
   }
 
-  /** Retention moves the log start by itself; where it ended up is the most that can have expired. */
+  /** An upper bound on what retention deleted: the final log start offset. */
   #expiredBelow(): number {
     return this.final?.logStart ?? Infinity
   }
@@ -103,7 +103,7 @@ export class PartitionFacts {
 export interface Facts {
   readonly history: History
   readonly partitions: ReadonlyMap<string, PartitionFacts>
-  /** Some partition was read whole at the end, so every partition not deleted must have been. */
+  /** True if the history has a final read. In that case every partition that was not deleted must have one. */
   readonly hasFinals: boolean
 }
 
@@ -151,7 +151,7 @@ function markTopics(history: History, partitions: ReadonlyMap<string, PartitionF
     if (op.kind === 'expiring' && !expiring.has(op.topic)) expiring.set(op.topic, op.invoked)
   }
   for (const facts of partitions.values()) {
-    // One that was read to its end was not deleted, whatever its client was told.
+    // A partition with a final read was not deleted, whatever the response to the delete request was.
     facts.deleted = deleted.has(facts.topic) && facts.final === undefined
     facts.expiringSince = expiring.get(facts.topic) ?? Infinity
   }

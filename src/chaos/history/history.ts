@@ -1,19 +1,20 @@
-// What clients did and what they were told: the history that the checkers read. It knows nothing of how it came about, so
-// that the simulator and runs against real processes share the checkers. Topics are named by incarnation: a topic that was
-// deleted and created again is another one (`orders#2`).
+// The history that the checkers read: client operations and their results. It is independent of how it was produced, so the simulator
+// and runs with real processes share the checkers. Topic names include the incarnation, so a deleted and recreated topic is a
+// different topic (`orders#2`).
 
 import type { TopicPartition } from '../../client/partition-offsets.ts'
 
 /**
- * `ok`: the client received success. `fail`: certainly not done. `indeterminate`: it may have been done, or may still be.
+ * `ok`: the client received success. `fail`: the operation definitely did not happen. `indeterminate`: it may have happened, or may
+ * still happen.
  */
 export type CallOutcome = 'ok' | 'fail' | 'indeterminate'
 
-/** One order over all events of a run: an operation that completed before another was invoked has the smaller number. */
+/** An operation's interval in logical time. `invoked` and `completed` come from one counter over all events of a run. */
 export interface Span {
   readonly process: string
   readonly invoked: number
-  /** Infinity: it never completed. */
+  /** Infinity if the operation never completed. */
   readonly completed: number
   readonly invokedMs: number
 }
@@ -21,10 +22,10 @@ export interface Span {
 export interface SentRecord extends TopicPartition {
   /** Unique in the history. */
   readonly value: string
-  /** Of the whole content, where the recorder knows it. */
+  /** The checksum of key and value, if the recorder knows it. */
   readonly crc?: number
   readonly outcome: CallOutcome
-  /** -1 where the broker did not say. */
+  /** -1 if the broker did not return an offset. */
   readonly offset: number
 }
 
@@ -38,25 +39,25 @@ export interface SeenRecord extends TopicPartition {
 export interface Produce extends Span {
   readonly kind: 'produce'
   readonly acks: 'all' | 1 | 0
-  /** A retry never writes twice. */
+  /** True if a retry never writes a duplicate. */
   readonly idempotent: boolean
-  /** Records of one partition are written in the order in which they were given, whatever is retried. */
+  /** True if records for one partition are written in send order, even with retries. */
   readonly ordered: boolean
   readonly records: readonly SentRecord[]
 }
 
 export interface Poll extends Span {
   readonly kind: 'poll'
-  /** A member of this group, whose assignment may change between polls. */
+  /** The consumer's group, if any. A member's assignment may change between polls. */
   readonly group?: string
   readonly records: readonly SeenRecord[]
 }
 
-/** From here on the process reads from these places; anything before it in the process says nothing about what follows. */
+/** A consumer seeks to these positions. Its earlier reads no longer constrain its later ones. */
 export interface Assign extends Span {
   readonly kind: 'assign'
   readonly positions: readonly (TopicPartition & {
-    /** Undefined: a place that the broker chooses. */
+    /** Undefined if the broker chooses the position. */
     readonly from: number | undefined
   })[]
 }
@@ -65,35 +66,35 @@ export interface Assign extends Span {
 export interface Commit extends Span {
   readonly kind: 'commit'
   readonly group: string
-  /** The client may have sent it more than once, so that an earlier try may still take effect later. */
+  /** True if the client may have sent the commit more than once, so an earlier attempt may still take effect later. */
   readonly retried: boolean
   readonly outcome: CallOutcome
   readonly positions: readonly (TopicPartition & { readonly offset: number })[]
 }
 
-/** A group's committed offsets were read; -1: none. */
+/** A fetch of a group's committed offsets. An offset of -1 means that none is committed. */
 export interface Committed extends Span {
   readonly kind: 'committed'
   readonly group: string
   readonly positions: readonly (TopicPartition & { readonly offset: number })[]
 }
 
-/** Records below `offset` are to go: DeleteRecords. Infinity: all that were committed. */
+/** A DeleteRecords request for the records below `offset`. An offset of Infinity means all committed records. */
 export interface Trim extends Span, TopicPartition {
   readonly kind: 'trim'
   readonly offset: number
   readonly outcome: CallOutcome
-  /** As answered; -1 unless ok. */
+  /** The log start offset in the response, or -1 unless the outcome is `ok`. */
   readonly logStart: number
 }
 
-/** From here on records may expire by retention. */
+/** Marks the moment from which retention may delete the topic's records. */
 export interface Expiring extends Span {
   readonly kind: 'expiring'
   readonly topic: string
 }
 
-/** A setting was written, or seen: anything that holds one value at a time, such as whether a topic exists. */
+/** A write to a register: anything that holds one value at a time, such as a config or whether a topic exists. */
 export interface RegisterWrite extends Span {
   readonly kind: 'write'
   readonly register: string
@@ -105,50 +106,50 @@ export interface RegisterRead extends Span {
   readonly kind: 'read'
   readonly register: string
   readonly value: string
-  /** Of a replica that may lag: any value that was there before may be found. */
+  /** True if a possibly lagging replica served the read, so any earlier value is valid. */
   readonly stale?: boolean
 }
 
-/** A topic was deleted (or may have been): what it held is no longer owed. */
+/** A topic was or may have been deleted, so its records may be missing from then on. */
 export interface DeleteTopic extends Span {
   readonly kind: 'delete'
   readonly topic: string
   readonly outcome: CallOutcome
 }
 
-/** The topics that a listing named. */
+/** The result of listing the topics. */
 export interface ListTopics extends Span {
   readonly kind: 'list'
   readonly topics: readonly string[]
-  /** Of a replica that may lag. */
+  /** True if a possibly lagging replica served the listing. */
   readonly stale?: boolean
 }
 
-/** The high watermark that a client was told. */
+/** A high watermark that a client received. */
 export interface End extends Span, TopicPartition {
   readonly kind: 'end'
   readonly highWatermark: number
 }
 
-/** Whole batches as they were served. */
+/** Checksums of complete batches as they were served. */
 export interface Bytes extends Span, TopicPartition {
   readonly kind: 'bytes'
   readonly batches: readonly {
     readonly offset: number
     readonly last: number
-    /** Of every byte of the batch, its head included. */
+    /** The checksum of the entire batch, including its header. */
     readonly crc: number
   }[]
 }
 
-/** A producer id was given out. */
+/** A producer id was assigned. */
 export interface GivenIdentity extends Span {
   readonly kind: 'identity'
   readonly producerId: number
   readonly producerEpoch: number
 }
 
-/** The whole log, read by a fresh consumer after everything was healed and had settled. */
+/** The final read: a new consumer reads the entire partition after all faults are repaired and the cluster has settled. */
 export interface Final extends Span, TopicPartition {
   readonly kind: 'final'
   readonly logStart: number
@@ -173,7 +174,7 @@ export type HistoryOperation =
   | GivenIdentity
   | Final
 
-/** In order of invocation. */
+/** The operations of a run, in order of invocation. */
 export type History = readonly HistoryOperation[]
 
 export function nameOf({ topic, partition }: TopicPartition): string {

@@ -1,9 +1,9 @@
-// Writes down what clients do, in one order over all of them.
+// Records the operations of all clients in a single total order.
 
 import type { History, HistoryOperation, Span } from './history.ts'
 
 type Without<T, K extends PropertyKey> = T extends unknown ? Omit<T, K> : never
-/** An operation without its place in the history. */
+/** An operation without its process and timing. */
 export type Body = Without<HistoryOperation, keyof Span>
 
 export interface Begun {
@@ -25,7 +25,7 @@ export class Recorder {
   readonly #open = new Map<number, Entry>()
   #moment = 0
 
-  /** `nowMs` is for the texts alone; the order comes from the calls. `told` is called with what each operation came to. */
+  /** `nowMs` is only for messages, because the order comes from the calls. `told` is called with each operation's result. */
   constructor(nowMs: () => number, told: (body: Body) => void = () => {}) {
     this.#nowMs = nowMs
     this.#told = told
@@ -36,8 +36,8 @@ export class Recorder {
   }
 
   /**
-   * An operation is about to be asked for. `meanwhile` is what stands in the history should it never end: what it may have done.
-   * A read that never ends leaves nothing.
+   * Records an invocation. `meanwhile` is the entry to keep if the operation never completes, and describes its possible effect. A
+   * read that never completes leaves no entry.
    */
   begin(process: string, meanwhile?: Body): Begun {
     const begun = { process, invoked: this.#moment++, invokedMs: this.#nowMs() }
@@ -47,7 +47,7 @@ export class Recorder {
     return begun
   }
 
-  /** Its answer came, or it was given up. Undefined: it told nothing. */
+  /** Records that the operation completed or was abandoned. An undefined `body` leaves no entry in the history. */
   end(begun: Begun, body: Body | undefined): void {
     const entry = this.#open.get(begun.invoked)
     if (entry === undefined) throw new Error(`operation ${begun.invoked} has not begun, or has ended`)
@@ -57,13 +57,13 @@ export class Recorder {
     if (body !== undefined) this.#told(body)
   }
 
-  /** What the same answer says besides: it has the same beginning and ends now. */
+  /** Records a further result of the same response, with the same invocation and a completion of now. */
   also(begun: Begun, body: Body): void {
     const entry = { begun, body, completed: this.#moment++ }
     this.#entries.push(entry)
   }
 
-  /** Something that takes no time. */
+  /** Records an instantaneous operation. */
   note(process: string, body: Body): void {
     this.end(this.begin(process), body)
   }

@@ -1,4 +1,4 @@
-// How a record is known again: its value begins with a token of its own, which a line feed ends, and a checksum tells whether it is whole.
+// Identifies records: each value starts with a unique token that ends at a line feed, and a checksum verifies the content.
 
 import { assert } from '../../base/assert.ts'
 import { crc32c } from '../../base/crc32c.ts'
@@ -11,7 +11,7 @@ export function crcOf(key: Uint8Array | null, value: Uint8Array | null): number 
   return value === null ? seed : crc32c(value, seed)
 }
 
-/** What a reader knows of a record without having seen it sent. */
+/** Extracts the token that identifies a record from its value. */
 export function tokenOf(value: Uint8Array | null): string {
   assert(value !== null, 'no client that is watched sends a record without a value')
   const end = value.indexOf(SEPARATOR)

@@ -1,4 +1,4 @@
-// The lines of the live view, drawn from what is known now. None is wider than the terminal.
+// Renders the lines of the live view from the current state. No line is wider than the terminal.
 
 import type { RunProgress } from '../report-data.ts'
 import { sparkline } from '../report/distribution.ts'
@@ -8,18 +8,18 @@ import { grouped } from '../report/words.ts'
 export interface Shown {
   readonly title: string
   readonly phase: string
-  /** Undefined: nothing has been written yet. */
+  /** Undefined until the first progress report. */
   readonly now: RunProgress | undefined
   readonly rates: readonly number[]
 }
 
-/** A text and how it is painted, so that cutting counts what is seen. */
+/** A text and its style, kept apart so that truncation counts only visible characters. */
 type Part = readonly [text: string, style?: Parameters<Paint>[0]]
 
 const labelWidth = 14
 
 export function frameLines(shown: Shown, columns: number, paint: Paint): string[] {
-  // The last column stays free: some terminals fold a line that fills it.
+  // Leave the last column empty, because some terminals wrap a line that fills it.
   const width = Math.max(1, columns - 1)
   const { title, phase, now, rates } = shown
   const lines: Part[][] = [[], [[title, 'bold'], ['  '], [phase, 'cyan']]]
@@ -62,7 +62,7 @@ function refusedParts({ failed, indeterminate }: RunProgress): Part[] {
   ]
 }
 
-/** `node 1 3   node 2 down`. */
+/** Each node with the number of partitions that it leads, for example `node 1 3   node 2 down`. */
 function leaderParts({ leaders, down }: RunProgress): Part[] {
   const nodes = Object.keys(leaders).map(Number)
   return nodes.flatMap((node): Part[] => {

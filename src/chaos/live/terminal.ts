@@ -1,17 +1,17 @@
-// Where the live view is drawn: what it needs of a terminal, and a few lines that are redrawn in place.
+// The terminal interface of the live view, and a block of lines that is redrawn in place.
 
 export interface Terminal {
-  /** False: lines are written one after the other, and nothing is redrawn. */
+  /** False if the output can only be appended to, as with a pipe or a file. */
   readonly redraws: boolean
   readonly colour: boolean
-  /** Asked anew for each frame, since windows change. */
+  /** Called for each frame, because the window may be resized. */
   size(): { readonly columns: number; readonly rows: number }
   write(text: string): void
 }
 
 const hideCursor = '\x1b[?25l'
 const showCursor = '\x1b[?25h'
-/** Terminals that know these show a frame only when it is whole; the others ignore them. */
+/** Synchronized output: supporting terminals show a frame only once it is complete, and others ignore these codes. */
 const beginFrame = '\x1b[?2026h'
 const endFrame = '\x1b[?2026l'
 const eraseRest = '\x1b[K'
@@ -19,7 +19,7 @@ const eraseBelow = '\x1b[J'
 
 export class ScreenFrame {
   readonly #terminal: Terminal
-  /** As last drawn, without colours. */
+  /** The lines last drawn, without colour codes. */
   #shown: readonly string[] = []
   #hidden = false
 
@@ -27,7 +27,7 @@ export class ScreenFrame {
     this.#terminal = terminal
   }
 
-  /** `above` stays where it is, over the frame, and scrolls away. Each line of the frame must fit the terminal's width. */
+  /** Redraws the frame. `above` is printed once above it and scrolls normally. Each line must fit the terminal's width. */
   draw(lines: readonly string[], above = ''): void {
     const { rows } = this.#terminal.size()
     const fitting = lines.slice(0, Math.max(1, rows - 1))
@@ -40,7 +40,7 @@ export class ScreenFrame {
     this.#shown = fitting.map((line) => plain(line))
   }
 
-  /** Takes the frame away. */
+  /** Erases the frame and shows the cursor again. */
   end(): void {
     if (!this.#hidden) return
     this.#terminal.write(`${this.#back()}${eraseBelow}${showCursor}`)
@@ -48,7 +48,7 @@ export class ScreenFrame {
     this.#hidden = false
   }
 
-  /** To the first line of what was drawn. In a window that became narrower, its lines have been folded into more. */
+  /** The escape sequence that moves the cursor to the frame's first line. It allows for lines that wrapped after a resize. */
   #back(): string {
     const { columns } = this.#terminal.size()
     const up = this.#shown.reduce((sum, line) => sum + Math.max(1, Math.ceil(line.length / Math.max(1, columns))), 0)

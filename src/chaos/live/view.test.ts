@@ -56,7 +56,7 @@ faults        node 2 killed`,
   assert.equal(screen.text, ' 0:12.0  node 2 killed', 'nothing is drawn once it is over')
 })
 
-test('a window that becomes narrower, or very low, keeps one view', () => {
+test('the view is not duplicated when the window becomes narrower or very short', () => {
   const screen = new Screen()
   const view = liveView(screen, 'chronik chaos leader-kill')
   view.progress(progress(1_000))
@@ -71,7 +71,7 @@ test('a window that becomes narrower, or very low, keeps one view', () => {
   assert.equal(screen.text.split('\n').length, 2)
 })
 
-test('elsewhere than in a terminal there are plain lines, and few', () => {
+test('without a terminal, the view prints a few plain lines', () => {
   const screen = new Screen(false)
   const view = liveView(screen, 'chronik chaos leader-kill')
   view.phase('before')

@@ -1,5 +1,5 @@
-// What a person sees while `chronik chaos` runs. In a terminal a few lines are redrawn in place; anywhere else single lines
-// say what changed. Time is that of the engine's progress, so the view has no clock.
+// The live view of `chronik chaos`. On a terminal it redraws a few lines in place, and otherwise it prints one line per change. It
+// takes the time from the progress reports, so it needs no clock.
 
 import type { LiveView, RunProgress } from '../report-data.ts'
 import { printable, paintWith, type Paint } from '../report/terminal-text.ts'
@@ -22,7 +22,7 @@ class RedrawnView implements LiveView {
   readonly #frame: ScreenFrame
   #phase = 'starting'
   #now: RunProgress | undefined
-  /** Acknowledged records per second, one each `sampleEveryMs`. */
+  /** Acknowledged records per second, sampled every `sampleEveryMs`. */
   #rates: number[] = []
   #sampledMs = -Infinity
   #elapsedMs = 0
@@ -109,7 +109,7 @@ class PlainView implements LiveView {
   }
 }
 
-/** ` 1:04.2` since the start. */
+/** Formats the elapsed time, for example ` 1:04.2`. */
 function moment(ms: number): string {
   const tenths = Math.floor(ms / 100)
   const seconds = ((tenths % 600) / 10).toFixed(1).padStart(4, '0')

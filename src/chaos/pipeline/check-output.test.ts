@@ -12,11 +12,11 @@ function namesFor(values: readonly string[], isComplete = true): string[] {
   return checkOutput(input, reading).map(({ name }) => name)
 }
 
-test('one output for each input is exact, in any order', () => {
+test('exactly one output per input passes, in any order', () => {
   assert.deepEqual(namesFor([copy(1), copy(0)]), [])
 })
 
-test('each way in which the output can be wrong has its name', () => {
+test('each kind of wrong output is reported under its own name', () => {
   assert.deepEqual(namesFor([copy(0)]), ['output-missing'])
   assert.deepEqual(namesFor([copy(0), copy(1), copy(0)]), ['output-duplicate'])
   assert.deepEqual(namesFor([copy(0, { doomed: true }), copy(0), copy(1)]), ['output-aborted'])
@@ -25,6 +25,6 @@ test('each way in which the output can be wrong has its name', () => {
   }
 })
 
-test('nothing is missing from the output of a pipeline that did not finish', () => {
+test('missing output is not reported if the pipeline did not finish', () => {
   assert.deepEqual(namesFor([copy(0), copy(0)], false), ['output-duplicate'])
 })

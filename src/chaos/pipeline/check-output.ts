@@ -1,4 +1,4 @@
-// Whether the output of the pipeline is exact: one record for each input record, and nothing else.
+// Checks that the pipeline's output is exactly-once: one record for each input record, and nothing else.
 
 import { tryParseJson } from '../../base/try-parse.ts'
 import type { Anomaly, AnomalyName, AnomalyRecord } from '../history/anomaly.ts'
@@ -13,14 +13,14 @@ export interface OutputRecord {
 
 export interface OutputReading {
   readonly topic: string
-  /** Who read it: `the consumer that followed the run`. */
+  /** A description of the reader for messages, such as `the consumer that followed the run`. */
   readonly reader: string
   readonly records: readonly OutputRecord[]
-  /** The pipeline had processed all input, and the reader reached the end. Otherwise nothing counts as missing. */
+  /** True if the pipeline processed all input and the reader reached the end. Otherwise nothing counts as missing. */
   readonly isComplete: boolean
 }
 
-/** By partition. */
+/** The input records, indexed by partition. */
 export type PipelineInput = readonly {
   readonly records: readonly { readonly offset: number; readonly token: string }[]
 }[]

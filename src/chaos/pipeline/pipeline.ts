@@ -36,7 +36,7 @@ const PROTOCOLS = [2, 1, 2] as const
 /** Longer than the workers' transaction and session timeouts together. */
 const STALL_MS_MAX = 60_000
 const LOOK_MS = 50
-/** How long a zombie may try to go on. */
+/** How long a resumed zombie worker may run before it is killed. */
 const ZOMBIE_MS = 1_000
 
 export class Pipeline {
@@ -93,7 +93,7 @@ export class Pipeline {
     )
   }
 
-  /** Resolves when all workers are ready and another transaction has committed. Throws PipelineStalled, Stopped. */
+  /** Resolves when all workers are ready and another transaction has committed. Throws `PipelineStalled` or `Stopped`. */
   async progress(): Promise<void> {
     const workers = this.#workers!
     const holds = async (what: string, condition: () => boolean): Promise<void> =>
@@ -106,14 +106,14 @@ export class Pipeline {
     await holds('no transaction had committed', () => workers.committed > before)
   }
 
-  /** SIGKILL; a successor starts at once. */
+  /** Kills a worker with SIGKILL and starts its replacement immediately. */
   killWorker(index: number): void {
     this.#workers!.replace(index).child.signal('SIGKILL')
     this.#killed++
     this.#parts.view.note(`worker ${index + 1} killed`)
   }
 
-  /** Freezes a worker, lets a successor take over, and then lets the zombie go on with its transaction. */
+  /** Pauses a worker, lets a replacement take over, and then resumes the zombie in the middle of its transaction. */
   async raiseZombie(index: number): Promise<void> {
     const { child, ended } = this.#workers!.replace(index)
     child.pause()
@@ -128,7 +128,7 @@ export class Pipeline {
     }
   }
 
-  /** After the load has ended. `anomalies` is set even if it throws PipelineStalled. */
+  /** Checks the output once the load has ended. `anomalies` is set even if this throws `PipelineStalled`. */
   async check(input: readonly WholePartition[]): Promise<void> {
     const follower = this.#follower!
     const last = new OutputReader(this.#cluster, this.#partitionsOf(this.#output))
@@ -199,7 +199,7 @@ class OutputReader {
     this.#read().catch((error: unknown) => (this.#failure = error))
   }
 
-  /** Throws what ended the reading. */
+  /** Whether the consumer has reached all of `ends`. Throws if the read loop has failed. */
   hasReached(ends: readonly (TopicPartition & { readonly offset: number })[]): boolean {
     if (this.#failure !== undefined) throw this.#failure
     return ends.every((end) => (this.#consumer.position(end) ?? 0) >= end.offset)

@@ -1,4 +1,4 @@
-// What a worker of the exactly-once pipeline is told, and what it writes. Both travel as JSON.
+// The arguments and the output records of a worker of the exactly-once pipeline. Both are JSON.
 
 export interface WorkerArguments {
   readonly bootstrap: string

@@ -1,4 +1,4 @@
-// The worker processes of the exactly-once pipeline. Like a container platform, it starts a worker again whenever it ends.
+// The worker processes of the exactly-once pipeline. A worker that exits is restarted, as a container platform would do.
 
 import { type Child, startChild } from '../../env/node/child-process.ts'
 import { nodeProgram } from '../clients/load-clients.ts'
@@ -7,7 +7,7 @@ import type { WorkerArguments } from './worker-protocol.ts'
 export interface WorkerProcess {
   readonly child: Child
   readonly ended: Promise<void>
-  /** It has fenced its predecessors. */
+  /** True once the worker has initialized its producer, which fences its predecessors. */
   isReady: boolean
 }
 
@@ -15,14 +15,14 @@ const RESTART_MS = 200
 
 export class PipelineWorkers {
   readonly #all: readonly WorkerArguments[]
-  /** By index in `#all`. */
+  /** The current process of each worker, indexed like `#all`. */
   readonly #current: WorkerProcess[] = []
-  /** Includes the zombies. */
+  /** All live processes, including zombies. */
   readonly #running = new Set<WorkerProcess>()
   #isClosed = false
   committed = 0
   aborted = 0
-  /** Why a worker last ended by itself. */
+  /** The most recent error output of any worker. */
   lastWords = ''
 
   constructor(all: readonly WorkerArguments[]) {
@@ -38,7 +38,7 @@ export class PipelineWorkers {
     return this.#current.every(({ isReady }) => isReady)
   }
 
-  /** Starts a successor with the same name. What becomes of the predecessor, which it returns, is up to the caller. */
+  /** Starts a replacement with the same name and returns the old process, which the caller must dispose of. */
   replace(index: number): WorkerProcess {
     const before = this.#current[index]!
     this.#start(index)

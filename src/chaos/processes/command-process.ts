@@ -1,4 +1,4 @@
-// A command of `chronik` that runs beside the nodes, such as a backup.
+// A `chronik` command that runs alongside the nodes, such as a backup.
 
 import { spawn, type ChildProcess } from 'node:child_process'
 import { closeSync, openSync, readFileSync } from 'node:fs'
@@ -11,11 +11,11 @@ export class CommandProcess {
   readonly #logFile: string
   readonly #ended: Promise<void>
 
-  /** What it says goes to the end of `logFile`. */
+  /** Starts the command and appends its output to `logFile`. */
   constructor(command: readonly string[], logFile: string) {
     const [program = '', ...args] = command
     const out = openSync(logFile, 'a')
-    // A key stroke that interrupts us is not for it: what becomes of it is for us to say.
+    // Detach the child so that Ctrl-C does not reach it. The harness decides when it stops.
     this.#child = spawn(program, args, { stdio: ['ignore', out, out], detached: true })
     closeSync(out)
     this.#logFile = logFile
@@ -24,7 +24,7 @@ export class CommandProcess {
     void this.#ended.then(() => process.off('exit', this.#killNow))
   }
 
-  /** Resolves when it has ended, with undefined where it did what it should, or with why not. */
+  /** Waits for the process to exit. Returns undefined on success, or else a description of the failure. */
   async failure(): Promise<string | undefined> {
     await this.#ended
     const { exitCode, signalCode } = this.#child
@@ -39,7 +39,7 @@ export class CommandProcess {
     return !this.isRunning && this.#child.exitCode !== 0
   }
 
-  /** Resolves when it is gone. */
+  /** Sends SIGKILL and resolves when the process has exited. */
   async kill(): Promise<void> {
     this.#killNow()
     await this.#ended

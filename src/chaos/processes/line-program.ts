@@ -1,4 +1,4 @@
-// A client that is a program of its own: it is told what to do, and tells what it did, line by line.
+// A client that runs as a child process, with a line-based protocol over standard input and output.
 
 import { spawn, type ChildProcess } from 'node:child_process'
 import { createInterface } from 'node:readline'
@@ -10,10 +10,10 @@ export interface LineProgramOptions {
   readonly name: string
   /** The program and its arguments. */
   readonly command: readonly string[]
-  /** Beside our own. */
+  /** Variables to add to this process's environment. */
   readonly environment?: Readonly<Record<string, string>>
   readonly onLine: (line: string) => void
-  /** It ended by itself, or could not be started. */
+  /** Called if the program exits unexpectedly or cannot be started. */
   readonly onFailure: (why: Error) => void
 }
 
@@ -27,7 +27,7 @@ export class LineProgram {
     const child = spawn(program, args, {
       env: { ...process.env, ...environment },
       stdio: ['pipe', 'pipe', 'pipe'],
-      detached: true, // what interrupts us is not for it; it ends with its standard input
+      detached: true, // Ctrl-C must not reach the child, which exits when its standard input closes
     })
     this.#child = child
     createInterface({ input: child.stdout }).on('line', onLine)
@@ -43,19 +43,19 @@ export class LineProgram {
     this.#child.stdin?.write(`${line}\n`)
   }
 
-  /** For the error, should it end by itself. */
+  /** Keeps recent output for the error message, in case the program exits unexpectedly. */
   overhear(text: string): void {
     this.#said = (this.#said + text).slice(-SAID_LENGTH_MAX)
   }
 
-  /** Nothing more will be told; resolves when it has ended. */
+  /** Closes the program's standard input and resolves when it has exited. */
   finish(): Promise<void> {
     this.#closing = true
     this.#child.stdin?.end()
     return ended(this.#child)
   }
 
-  /** At once. */
+  /** Kills the program immediately. */
   close(): Promise<void> {
     this.#closing = true
     this.#child.kill('SIGKILL')

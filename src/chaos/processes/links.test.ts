@@ -1,4 +1,4 @@
-// A cut link holds back what is sent, in the one direction that is cut, and delivers it after the healing.
+// Tests that a cut link holds back bytes in the cut direction only, and delivers them once it is healed.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -9,7 +9,7 @@ import { eventually } from '../../env/node/testing/event-loop.ts'
 import { freePorts } from '../../env/node/testing/free-ports.ts'
 import { Links } from './links.ts'
 
-/** Longer than bytes take that nobody holds back. */
+/** Longer than bytes take to cross a link that is not cut. */
 const HELD_MS = 100
 
 function collect(socket: Socket): () => string {
@@ -18,13 +18,13 @@ function collect(socket: Socket): () => string {
   return () => text
 }
 
-/** Of each node, and of the links between them. */
+/** Ports for each node and for the links between them. */
 async function portsByName(): Promise<ReadonlyMap<string, number>> {
   const first = await freePorts(4)
   return new Map(['1', '2', '1 2', '2 1'].map((name, i) => [name, first + i]))
 }
 
-test('bytes wait in the direction that is cut and travel on after the healing', async (t) => {
+test('bytes are held in the cut direction and delivered after the link heals', async (t) => {
   const ports = await portsByName()
   const port = (name: string) => ports.get(name) ?? 0
   const links = new Links([1, 2], { raftPort: (id) => port(String(id)), linkPort: (from, to) => port(`${from} ${to}`) })
@@ -70,7 +70,7 @@ test('bytes wait in the direction that is cut and travel on after the healing', 
   late.destroy()
 })
 
-test('the end of one side ends the other, after the healing where the link is cut', async (t) => {
+test('closing one side closes the other, but on a cut link only after it heals', async (t) => {
   const ports = await portsByName()
   const links = new Links([1, 2], {
     raftPort: (id) => ports.get(String(id)) ?? 0,
@@ -86,7 +86,7 @@ test('the end of one side ends the other, after the healing where the link is cu
     server.close()
     await links.close()
   })
-  near.on('error', () => {}) // a reset is an end too
+  near.on('error', () => {}) // a reset also counts as a close
   near.resume()
   let ended = false
   near.on('close', () => (ended = true))

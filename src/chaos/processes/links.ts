@@ -1,6 +1,6 @@
-// TCP links between the nodes' Raft ports. Each node is told that its peers are at its own links, so a link knows who speaks to
-// whom. A cut direction loses nothing and delivers nothing, as a network that drops packets does to a TCP connection: the
-// bytes wait, and travel on after the healing. A connection can't be opened while either direction is cut.
+// TCP proxies between the nodes' Raft ports. Each ordered pair of nodes has its own proxy port, so a link knows both ends. A cut
+// direction holds bytes back and delivers them once healed, which is how packet loss looks to a TCP connection. No connection can be
+// opened while either direction is cut.
 
 import { connect, createServer } from 'node:net'
 import type { Server, Socket } from 'node:net'
@@ -10,7 +10,7 @@ export interface LinkPorts {
   linkPort(from: number, to: number): number
 }
 
-/** One connection: `here` was opened by the dialling node, `there` leads to the other one. */
+/** One proxied connection: `here` is the socket from the dialling node, and `there` is the socket to the target. */
 interface Pair {
   readonly dialler: number
   readonly target: number
@@ -23,7 +23,7 @@ export class Links {
   readonly #ports: LinkPorts
   readonly #servers: Server[] = []
   readonly #pairs = new Set<Pair>()
-  /** `from to`: bytes of `from` do not reach `to`. */
+  /** The blocked directions, as `<from> <to>`. */
   readonly #cut = new Set<string>()
 
   constructor(ids: readonly number[], ports: LinkPorts) {
@@ -31,7 +31,7 @@ export class Links {
     this.#ports = ports
   }
 
-  /** Where `from` finds `to`; a node finds itself at its own port. */
+  /** The port at which `from` reaches `to`. A node reaches itself at its own Raft port. */
   portOf(from: number, to: number): number {
     return from === to ? this.#ports.raftPort(to) : this.#ports.linkPort(from, to)
   }
@@ -42,13 +42,13 @@ export class Links {
     }
   }
 
-  /** What `from` sends does not reach `to` any more. */
+  /** Blocks traffic from `from` to `to`. */
   cut(from: number, to: number): void {
     this.#cut.add(`${from} ${to}`)
     this.#apply()
   }
 
-  /** Both directions between the node and all others. */
+  /** Cuts both directions between the node and all others. */
   isolate(id: number): void {
     for (const other of this.#ids) {
       if (other === id) continue
@@ -58,7 +58,7 @@ export class Links {
     this.#apply()
   }
 
-  /** Nothing that involves the node is cut any more. */
+  /** Heals all links to and from the node. */
   rejoin(id: number): void {
     for (const cut of this.#cut) if (cut.split(' ').includes(String(id))) this.#cut.delete(cut)
     this.#apply()
@@ -123,7 +123,7 @@ export class Links {
     return there
   }
 
-  /** A process that ended is noticed at its end of the link; the other end hears of it unless that direction is cut. */
+  /** Closes both sockets after one has closed. While either direction is cut, this waits until the link heals. */
   #end(pair: Pair): void {
     const { dialler, target } = pair
     if (this.#isCut(dialler, target) || this.#isCut(target, dialler)) return

@@ -1,5 +1,5 @@
-// The nodes of one cluster as real processes on this machine: started, killed, paused, each by its id. With `proxied`, every
-// node reaches each other node's Raft port through a link of its own, which can be cut in one direction or both.
+// Runs the nodes of one cluster as local processes that can be started, killed and paused by id. With `proxied`, each node reaches
+// each peer's Raft port through its own link, which can be cut in one or both directions.
 
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'
@@ -11,21 +11,21 @@ import { Links } from './links.ts'
 export interface ProcessesOptions {
   readonly directory: string
   readonly nodes: number
-  /** The id of the first node; the others follow. Default: 1. */
+  /** The id of the first node. The others are consecutive. Default: 1. */
   readonly firstId?: number
-  /** The cluster uses the 120 ports from here on. */
+  /** The first of the 120 ports that the cluster uses. */
   readonly portBase: number
   readonly proxied?: boolean
-  /** Clients reach the nodes through these. */
+  /** Creates proxies through which clients reach the nodes. */
   readonly taps?: (cluster: ClusterProcesses) => ClientTaps
-  /** Further flags of every node. */
+  /** Extra command-line flags for every node. */
   readonly settings?: readonly string[]
   /** See ServerOptions. */
   readonly program?: readonly [program: string, ...args: string[]]
   readonly checkout?: string
 }
 
-/** What stands between clients and nodes, on the `tapPort` of each node. */
+/** Proxies between clients and nodes, listening on each node's `tapPort`. */
 export interface ClientTaps {
   open(): Promise<void>
   close(): Promise<void>
@@ -42,7 +42,7 @@ export const NODES_MAX = 7
 export class ClusterProcesses {
   #ids: readonly number[] = []
   readonly #founders: readonly number[]
-  /** Which ports each node has or had, from 1 on. A node that joins takes those of a retired one. */
+  /** The port slot of each current or former node, starting at 1. A joining node reuses a retired node's slot. */
   readonly #slots = new Map<number, number>()
   readonly #options: ProcessesOptions
   readonly #servers = new Map<number, ChronikServer>()
@@ -51,7 +51,7 @@ export class ClusterProcesses {
   readonly #installed = new Map<number, ServerOptions['program']>()
   readonly #configured = new Map<number, readonly string[]>()
   readonly links: Links | undefined
-  /** Where each node itself listens to clients, whatever stands before it. */
+  /** Each node's own Kafka listener, bypassing any proxy. */
   readonly kafka = new Map<number, NetAddress>()
   readonly http = new Map<number, NetAddress>()
   readonly #taps: ClientTaps | undefined
@@ -71,12 +71,12 @@ export class ClusterProcesses {
     this.#taps = options.taps?.(this)
   }
 
-  /** Ascending. */
+  /** The ids of the current nodes, in ascending order. */
   get ids(): readonly number[] {
     return this.#ids
   }
 
-  /** Gives the next id its ports. */
+  /** Allocates the next node id and its ports. */
   #add(): number {
     const { firstId = 1 } = this.#options
     if (this.#ids.length === NODES_MAX) throw new Error(`there are ports for ${NODES_MAX} nodes`)
@@ -106,7 +106,7 @@ export class ClusterProcesses {
     this.http.delete(id)
   }
 
-  /** Every Kafka address that is in use while the cluster has at most so many nodes. */
+  /** A bootstrap string with every Kafka address that a cluster of up to `nodes` nodes can use. */
   bootstrapFor(nodes: number): string {
     const { portBase } = this.#options
     return Array.from({ length: nodes }, (_, i) => `127.0.0.1:${portBase + 1 + i}`).join(',')
@@ -133,7 +133,7 @@ export class ClusterProcesses {
     return this.#portAt(HTTP_AT, id)
   }
 
-  /** Of the process; undefined while it is down. */
+  /** The node's process id, or undefined while it is down. */
   pidOf(id: number): number | undefined {
     return this.#servers.get(id)?.pid
   }
@@ -157,16 +157,16 @@ export class ClusterProcesses {
     return this.ids.filter((id) => this.#servers.get(id)?.pid !== undefined)
   }
 
-  /** Of those that are up, the ones that are not paused. */
+  /** The nodes that are up and not paused. */
   get running(): number[] {
     return this.up.filter((id) => !this.#paused.has(id))
   }
 
-  /** All nodes, formed into a cluster; resolves when each of them answers. */
+  /** Starts all nodes as one cluster, and resolves when each responds. */
   async open(): Promise<void> {
     await this.#taps?.open()
     if (this.links !== undefined) {
-      // All nodes must be started with one list to form a cluster; later the addresses in it may differ.
+      // A cluster forms only if all nodes start with the same peer list, so start them once without the proxies.
       await Promise.all(this.ids.map((id) => this.start(id, { direct: true })))
       await Promise.all(this.ids.map((id) => this.stop(id)))
       await this.links.open()
@@ -174,23 +174,23 @@ export class ClusterProcesses {
     await Promise.all(this.ids.map((id) => this.start(id)))
   }
 
-  /** From its next start on the node runs this program. */
+  /** Sets the program that the node runs from its next start. */
   install(id: number, program: ServerOptions['program']): void {
     this.#installed.set(id, program)
   }
 
-  /** From its next start on the node has these flags, beside those that all have. */
+  /** Sets extra flags for the node's next start, in addition to the cluster-wide ones. */
   configure(id: number, flags: readonly string[]): void {
     this.#configured.set(id, flags)
   }
 
-  /** Resolves with the milliseconds until it answered; fails when it ends before, unless `kill` ended it. */
+  /** Starts the node and returns the milliseconds until it responded. Rejects if it exits first, unless `kill` ended it. */
   start(id: number, options: { readonly direct?: boolean } = {}): Promise<number> {
     const server = this.#makeServer(id, options.direct === true)
     this.#servers.set(id, server)
     const starting = server.start()
     this.#starting.set(id, starting)
-    void over(starting) // who kills it while it starts does not wait for its start
+    void over(starting) // a caller that kills the node during startup does not await this promise
     return starting
   }
 
@@ -242,7 +242,7 @@ export class ClusterProcesses {
     this.#servers.get(id)?.signal('SIGCONT')
   }
 
-  /** Who ends the harness does not want its nodes to stay. */
+  /** Kills all nodes when the harness exits, so that none is left behind. */
   readonly #killAll = (): void => {
     for (const server of this.#servers.values()) server.signal('SIGKILL')
   }

@@ -1,6 +1,6 @@
-// Waiting for something to be over, whichever way it ended.
+// Waits for a promise to settle, whether it resolves or rejects.
 
-/** The caller has heard, or will hear, of a failure elsewhere. */
+/** Waits for `work` and ignores a rejection, which the caller handles elsewhere. */
 export async function over(work: Promise<unknown> | undefined): Promise<void> {
   if (work !== undefined) await Promise.allSettled([work])
 }

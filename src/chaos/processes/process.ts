@@ -1,5 +1,4 @@
-// Child processes: run one to its end with a time limit, or keep one and read it line by line.
-// Nothing here knows Kafka.
+// Helpers that run child processes to completion with a timeout, or wait for them. Nothing here is specific to Kafka.
 
 import { spawn } from 'node:child_process'
 import type { ChildProcess } from 'node:child_process'
@@ -21,7 +20,7 @@ export interface CommandOptions {
   readonly cwd?: string
 }
 
-/** Runs a command to its end. Never rejects for an exit code; rejects when the command can't start or runs too long. */
+/** Runs a command to completion. Rejects if the command can't start or times out, but never because of its exit code. */
 export function run(command: string, args: readonly string[], options: CommandOptions = {}): Promise<Finished> {
   const timeoutMs = options.timeoutMs ?? 60_000
   const startedMs = Date.now()
@@ -44,7 +43,7 @@ export function run(command: string, args: readonly string[], options: CommandOp
       clearTimeout(timer)
       reject(error)
     })
-    child.stdin.on('error', () => {}) // the child may end without reading its input; its exit code tells
+    child.stdin.on('error', () => {}) // the child may exit without reading its input, and its exit code reports any failure
     child.on('close', (code, signal) => {
       clearTimeout(timer)
       const stderr = Buffer.concat(err).toString()
@@ -59,7 +58,7 @@ export function run(command: string, args: readonly string[], options: CommandOp
   })
 }
 
-/** As `run`, and rejects unless the exit code is 0; the error says what the command printed. */
+/** Like `run`, but rejects unless the exit code is 0. The error includes the command's output. */
 export async function runOk(command: string, args: readonly string[], options: CommandOptions = {}): Promise<Finished> {
   const done = await run(command, args, options)
   if (done.code !== 0) {
@@ -81,7 +80,7 @@ export function sleep(ms: number): Promise<void> {
   return sleepFor(realTime.timers, Math.max(0, ms))
 }
 
-/** Resolves when the process is gone, whatever ended it. */
+/** Resolves when the process has exited, for any reason. */
 export function ended(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve()
   return new Promise((resolve) => child.once('exit', () => resolve()))

@@ -1,5 +1,5 @@
-// The server under test, behind one interface, so that every suite runs against Chronik and against Apache Kafka alike:
-// what passes on both is what Kafka's clients expect, not what we believe they do.
+// One interface for the server under test, so that every suite runs against both Chronik and Apache Kafka. A test that passes on both
+// checks real Kafka behaviour rather than our assumptions about it.
 
 import { spawn } from 'node:child_process'
 import type { ChildProcess } from 'node:child_process'
@@ -15,13 +15,13 @@ export interface Server {
   readonly kind: 'chronik' | 'kafka'
   readonly bootstrap: string
   readonly port: number
-  /** Undefined while it is not running. */
+  /** Undefined while the server is not running. */
   readonly pid: number | undefined
-  /** Resolves once it answers requests; returns the milliseconds from the start of the process to that answer. */
+  /** Starts the server and returns the milliseconds until its first response. */
   start(): Promise<number>
-  /** SIGKILL, and waits until the process is gone. The data stays. */
+  /** Sends SIGKILL and waits for the process to exit. The data directory is kept. */
   kill(): Promise<void>
-  /** SIGTERM; SIGKILL after 20 s. */
+  /** Sends SIGTERM, then SIGKILL after 20 s. */
   stop(): Promise<void>
   /** The directory of one partition's segment files, or undefined when there is none. */
   partitionDirectory(topic: string, partition: number): string | undefined
@@ -30,18 +30,18 @@ export interface Server {
 }
 
 export interface ServerOptions {
-  /** A directory of its own; kept between starts. */
+  /** The server's own directory, which is kept across restarts. */
   readonly directory: string
   readonly port: number
-  /** Further settings: lines of server.properties for Kafka, flags for Chronik. */
+  /** Extra configuration: server.properties lines for Kafka, or command-line flags for Chronik. */
   readonly settings?: readonly string[]
   /** Default 1. */
   readonly nodeId?: number
-  /** Chronik's, for HTTP. Default: the next one. */
+  /** Chronik's HTTP port. Default: `port` + 1. */
   readonly httpPort?: number
-  /** What runs `chronik`; the arguments of its command come after these. Default: this checkout's. */
+  /** The command that runs `chronik`, to which the subcommand's arguments are appended. Default: this checkout's. */
   readonly program?: readonly [program: string, ...args: string[]]
-  /** Without `program`: the checkout whose `bin/chronik` runs. Default: this one. */
+  /** The checkout whose `bin/chronik` runs if `program` is not set. Default: this checkout. */
   readonly checkout?: string | undefined
 }
 
@@ -62,7 +62,7 @@ export abstract class ProcessServer {
     return this.child?.pid
   }
 
-  /** The server ends when we do, however we die: it holds a pipe from us and notices its end. */
+  /** True if the server exits when the harness dies for any reason, which it detects by its stdin pipe closing. */
   protected get endsWithUs(): boolean {
     return false
   }
@@ -73,7 +73,7 @@ export abstract class ProcessServer {
 
   protected async launch(command: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
     if (this.child !== undefined) throw new Error('the server is already running')
-    // Whoever listens there would answer in the place of ours, and get all that is meant for it.
+    // Another listener on this port would respond instead of our server and receive its traffic.
     if (!(await isFree(this.port))) {
       throw new Error(`port ${this.port} is in use by another program`)
     }
@@ -83,10 +83,10 @@ export abstract class ProcessServer {
       stdio: [this.endsWithUs ? 'pipe' : 'ignore', out, out],
       env,
       cwd: this.options.directory,
-      // A key stroke that interrupts us is not for the servers: what becomes of them is for us to say.
+      // Detach the server so that Ctrl-C does not reach it. The harness decides when it stops.
       detached: this.endsWithUs,
     })
-    child.stdin?.on('error', () => undefined) // the server is gone, which `exit` tells too
+    child.stdin?.on('error', () => undefined) // the server has exited, which the `exit` event also reports
     closeSync(out)
     this.child = child
     child.once('exit', () => {
@@ -154,8 +154,8 @@ export class ChronikServer extends ProcessServer implements Server {
       const [command, ...first] = this.options.program
       return this.launch(command, [...first, ...args, '--stop-with-stdin'], process.env)
     }
-    // Another program can take its place, such as the `chronik` of an installed package.
-    // It is told apart from a setting of the node, which would refuse a variable of this name.
+    // CHRONIK_BIN selects another program, such as the `chronik` of an installed package. It is removed from the environment, because
+    // the node would reject it as an unknown config.
     const { checkout = packageRoot() } = this.options
     const { CHRONIK_BIN: program = path.join(checkout, 'bin/chronik'), ...env } = process.env
     return this.launch(program, args, env)
@@ -166,7 +166,7 @@ export class ChronikServer extends ProcessServer implements Server {
   }
 }
 
-/** The first directory of that name, or of that name and an incarnation, at most `depth` levels below `root`. */
+/** Finds the first directory called `name`, with or without an incarnation suffix, at most `depth` levels below `root`. */
 export function findDirectory(root: string, name: string, depth: number): string | undefined {
   if (!existsSync(root)) return undefined
   const entries = readdirSync(root, { withFileTypes: true }).filter((entry) => entry.isDirectory())
@@ -184,7 +184,7 @@ export const apiVersionsRequest = Buffer.from([0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0
 
 const POLL_MS = 20
 
-/** Sends ApiVersions until it is answered. `watch` may throw to give up. */
+/** Sends ApiVersions until the server responds. `watch` is called between attempts and may throw to give up. */
 export async function firstAnswer(port: number, timeoutMs: number, watch: () => void): Promise<void> {
   // Each attempt takes CPU time from the server that is starting.
   const loop = new RetryLoop(realTime, { delay: POLL_MS, timeoutMs })

@@ -1,4 +1,4 @@
-// The look of the pictures in `report.html`.
+// The CSS for the charts in `report.html`.
 
 import { css } from './markup.ts'
 

@@ -1,4 +1,4 @@
-// Measured times as a distribution: its figures, and the bins of a histogram.
+// Summary statistics and histogram bins for measured durations.
 
 export interface Distribution {
   readonly count: number
@@ -8,7 +8,7 @@ export interface Distribution {
   readonly max: number
 }
 
-/** Undefined: nothing was measured. */
+/** Returns undefined if `values` is empty. */
 export function distributionOf(values: readonly number[]): Distribution | undefined {
   const sorted = values.toSorted((a, b) => a - b)
   const at = (share: number): number => sorted[Math.ceil(sorted.length * share) - 1] ?? 0
@@ -17,7 +17,7 @@ export function distributionOf(values: readonly number[]): Distribution | undefi
   return { count: sorted.length, min, median: at(0.5), p90: at(0.9), max: at(1) }
 }
 
-/** How many values lie in each of `count` equal parts of 0 to `to`; what lies beyond counts in the last. */
+/** Counts the values in each of `count` equal bins from 0 to `to`. Larger values go into the last bin. */
 export function binned(values: readonly number[], count: number, to: number): number[] {
   const bins = Array.from({ length: count }, () => 0)
   for (const value of values) {
@@ -29,13 +29,13 @@ export function binned(values: readonly number[], count: number, to: number): nu
 
 const levels = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█']
 
-/** One character for each value; nothing at all is a space, so that gaps are seen. */
+/** Draws one character per value. Zero is a space, so that gaps are visible. */
 export function sparkline(values: readonly number[]): string {
   const top = Math.max(...values)
   return values.map((value) => (value <= 0 ? ' ' : (levels[Math.ceil((value / top) * 8) - 1] ?? ' '))).join('')
 }
 
-/** The next of 1, 2, 5, 10, 20, 50, … that is not below `value`. */
+/** Rounds `value` up to the next of 1, 2, 5, 10, 20, 50, … */
 export function niceCeiling(value: number): number {
   if (value <= 0) return 1
   const power = 10 ** Math.floor(Math.log10(value))

@@ -1,4 +1,4 @@
-// What was done to the cluster, as the second half of a sentence: "node 2 was killed 20 times".
+// Summarizes the injected faults as a clause, such as "node 2 was killed 20 times".
 
 import type { Fault, FaultKind } from '../report-data.ts'
 import { enumerated, times } from './words.ts'
@@ -15,7 +15,7 @@ const done: { readonly [K in NodeFault]: { readonly one: string; readonly many: 
   corruption: { one: 'had its files corrupted', many: 'had their files corrupted' },
 }
 
-/** Undefined: no fault at all. */
+/** Returns undefined if there were no faults. */
 export function faultsDone(faults: readonly Fault[]): string | undefined {
   const commands = faults.filter(({ kind }) => kind === 'command').length
   const clauses = [...nodeClause(faults), ...(commands > 0 ? [`the fault command ran ${times(commands)}`] : [])]
@@ -34,11 +34,11 @@ function nodeClause(faults: readonly Fault[]): string[] {
   if (kinds.length === 1 && first !== undefined && verb === 'many') return [ofOneKind(first)]
   const subject = typeof only === 'number' ? `node ${only}` : 'nodes'
   const parts = kinds.map(({ kind, of }) => `${done[kind][verb]} ${times(of.length)}`)
-  // "were killed twice, frozen once and had a full disk once"
+  // Only the first verb keeps its auxiliary: "were killed twice, paused once and had a full disk once".
   return [`${subject} ${enumerated(parts.map((part, i) => (i === 0 ? part : part.replace(/^(was|were) /, ''))))}`]
 }
 
-/** "nodes 1, 2 and 3 were killed twice each", or only how often where that differs or is not known. */
+/** Returns "nodes 1, 2 and 3 were killed twice each", or just the total if the counts differ or a node is unknown. */
 function ofOneKind({ kind, of }: { kind: NodeFault; of: readonly Fault[] }): string {
   const byNode = new Map<number | null, number>()
   for (const { node } of of) byNode.set(node, (byNode.get(node) ?? 0) + 1)

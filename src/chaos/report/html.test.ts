@@ -20,7 +20,7 @@ const anomalies: Findings['anomalies'] = Array.from({ length: 3_000 }, (_, i) =>
   reproduce: `chronik chaos ${hostile}`,
 }))
 
-test('the page needs nothing else and runs nothing', () => {
+test('the page is self-contained and runs no scripts', () => {
   const text = page(sampleFindings())
   assert.match(text, /^<!doctype html>\n<html lang="en">/)
   assert.match(text, /default-src 'none'/)
@@ -30,7 +30,7 @@ test('the page needs nothing else and runs nothing', () => {
   assert.ok(!/https?:|<script|@import|\son\w+=/.test(text))
 })
 
-test('every element is closed where it should be', () => {
+test('every element is properly closed', () => {
   const open: string[] = []
   const single = new Set(['meta', 'link', 'path'])
   for (const [tag, close, name = ''] of page(longFindings({ anomalies })).matchAll(/<(\/?)([a-z]\w*)[^>]*>/g)) {
@@ -40,7 +40,7 @@ test('every element is closed where it should be', () => {
   assert.deepEqual(open, [])
 })
 
-test('what was logged stays text, wherever it stands', () => {
+test('logged text is escaped wherever it appears', () => {
   const { phases, faults, readBack } = sampleFindings()
   const text = page(
     sampleFindings({
@@ -63,7 +63,7 @@ test('a run of twenty minutes with thousands of anomalies stays under 300 KB', (
   assert.ok(Buffer.byteLength(page(longFindings({ anomalies }))) < 300_000)
 })
 
-test('the verdict comes first, and what went wrong before any figure', () => {
+test('the verdict comes first, and anomalies come before any figures', () => {
   const text = page(sampleFindings({ anomalies: anomalies.slice(0, 2) }))
   const places = ['<h1>', 'What went wrong', '<svg', 'Phase by phase'].map((part) => text.indexOf(part))
   assert.ok(places.every((place) => place > 0))
@@ -73,7 +73,7 @@ test('the verdict comes first, and what went wrong before any figure', () => {
   )
 })
 
-test('a run that ended before anything happened has a page too', () => {
+test('a run that ended before anything happened still gets a page', () => {
   const text = page(
     sampleFindings({
       end: { how: 'broken', text: 'Port 19092 is taken.' },
@@ -92,7 +92,7 @@ test('a run that ended before anything happened has a page too', () => {
   assert.ok(!/NaN|Infinity|undefined|null/.test(text))
 })
 
-test('no figure is missing from a picture', () => {
+test('no value is missing from a chart', () => {
   for (const findings of [sampleFindings(), longFindings()]) {
     assert.ok(!/NaN|Infinity|undefined|null/.test(page(findings)))
   }

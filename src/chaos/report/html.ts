@@ -1,5 +1,5 @@
-// `report.html`: one file that needs nothing else, for a reader who has never seen Chronik. The verdict first, then what is
-// wrong, then the picture, then the figures.
+// Renders `report.html`, a self-contained page for readers who do not know Chronik. It shows the verdict first, then the anomalies,
+// the timeline and the figures.
 
 import type { AnomalyRecord } from '../history/anomaly.ts'
 import type { ChaosReport, ReadBack } from '../report-data.ts'

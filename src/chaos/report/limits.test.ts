@@ -9,7 +9,7 @@ assert.ok(kill)
 const kills = (often: number): Fault[] => Array.from({ length: often }, () => kill)
 const first = (changes: Partial<Findings>): string | undefined => limitsOf(sampleFindings(changes))[0]
 
-test('a run says how much its kills show, what its load was, and that no power was cut', () => {
+test('the limits state what the kills prove, what the load was, and that no power was cut', () => {
   const [shown, ...others] = limitsOf(sampleFindings())
   assert.equal(
     shown,
@@ -23,7 +23,7 @@ test('a run says how much its kills show, what its load was, and that no power w
   ])
 })
 
-test('the bound is the loss that as many faults would miss in one of twenty runs', () => {
+test('the bound is the loss probability that this many faults would miss in one of twenty runs', () => {
   for (const faults of [1, 2, 20, 299]) {
     const missed = (1 - lossLeftOpen(faults)) ** faults
     assert.ok(Math.abs(missed - 0.05) < 1e-9)
@@ -33,12 +33,12 @@ test('the bound is the loss that as many faults would miss in one of twenty runs
   assert.match(first({ faults: kills(299) }) ?? '', /at most 1%, with 95% confidence\.$/)
 })
 
-test('only a run that was read back without a loss has shown anything', () => {
+test('only a run that was read back without a loss gets a bound', () => {
   assert.match(first({ readBack: [] }) ?? '', /^The load was/)
   assert.match(first({ faults: [] }) ?? '', /^No faults were injected/)
 })
 
-test('faults other than kills are called faults, and a given cluster may have had its power cut', () => {
+test('faults other than kills are called faults, and an existing cluster may have had its power cut', () => {
   const pause: Fault = { ...kill, kind: 'pause' }
   assert.match(first({ faults: [kill, pause] }) ?? '', /^After 2 faults .*; 299 faults /)
   const behind = { what: 'not in the backup', ms: 4_000, fault: 0 } as const

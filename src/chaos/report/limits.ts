@@ -1,11 +1,10 @@
-// What a run does not show, in plain sentences that follow from what it did. Who reads "nothing was lost" should know how
-// much that says.
+// Derives plain sentences on what a run does not prove, so that readers know how much "nothing was lost" means.
 
 import type { Findings } from '../report-data.ts'
 import { isProven } from './verdict.ts'
 import { count, grouped } from './words.ts'
 
-/** Of runs in which a fault does lose something as often as is said, so many would find nothing. */
+/** The significance level: the chance that a run finds no loss although the loss probability equals the stated bound. */
 const CHANCE_UNSEEN = 0.05
 const RARE = 0.01
 
@@ -14,8 +13,8 @@ export function limitsOf(findings: Findings): string[] {
 }
 
 /**
- * With a probability p of a loss, n faults pass without one with a probability of (1 - p)^n. The largest p at which that is
- * still as likely as CHANCE_UNSEEN is what n faults without a loss leave open.
+ * The upper confidence bound on the probability p that one fault loses data, after `faults` faults without a loss. It is the largest
+ * p for which (1 - p)^faults is at least `CHANCE_UNSEEN`.
  */
 export function lossLeftOpen(faults: number): number {
   return 1 - CHANCE_UNSEEN ** (1 / faults)
@@ -25,7 +24,7 @@ function ofFaults(findings: Findings): string[] {
   const { faults, anomalies } = findings
   if (faults.length === 0) return ['No faults were injected, so this run says nothing about fault tolerance.']
   if (!isProven(findings) || anomalies.length > 0) return []
-  // Nodes that are destroyed together are one disaster.
+  // Nodes that are destroyed together count as one disaster.
   const disasters = findings.failovers.filter(({ what }) => what === 'not in the backup').length
   const often = disasters > 0 ? disasters : faults.length
   const isKill = faults.every(({ kind }) => kind === 'kill')
@@ -37,7 +36,7 @@ function ofFaults(findings: Findings): string[] {
   return [`${passed}, the probability that one ${noun} loses data is at most ${bound}, with 95% confidence${more}.`]
 }
 
-/** Rounded up, since it is a bound. */
+/** Formats a percentage, rounded up because it is an upper bound. */
 function percent(part: number): string {
   const digits = part < 0.1 ? 10 : 1
   return `${Math.ceil(Number((part * 100 * digits).toFixed(6))) / digits}%`

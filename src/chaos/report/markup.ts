@@ -1,4 +1,4 @@
-// HTML and SVG put together from parts. Whatever is not markup itself is escaped, since values come from logs.
+// Template tags for HTML and SVG. Interpolated values are escaped unless they are `Markup`, because they come from logs.
 
 export class Markup {
   readonly text: string
@@ -8,16 +8,16 @@ export class Markup {
   }
 }
 
-/** False and undefined stand for nothing. */
+/** A value in a template. False and undefined render as nothing. */
 export type Part = string | number | Markup | readonly Markup[] | false | undefined
 
-/** A template: `` html`<p>${text}</p>` ``. Attributes must stand in double quotes. Indentation is left out. */
+/** A template tag: `` html`<p>${text}</p>` ``. Attribute values must be in double quotes. Indentation is removed. */
 export function html(pieces: TemplateStringsArray, ...parts: readonly Part[]): Markup {
   const flat = pieces.map((piece) => piece.replaceAll(/\n\s+/g, '\n'))
   return new Markup(flat.map((piece, i) => piece + written(parts[i])).join(''))
 }
 
-/** A style sheet, without its indentation. */
+/** A template tag for a style sheet. Indentation is removed. */
 export function css(pieces: TemplateStringsArray): string {
   return pieces.join('').replaceAll(/\n\s*/g, '\n').trim()
 }

@@ -15,7 +15,7 @@ function sample(
   return { atMs: 0, fault, label, node, values }
 }
 
-test('gauges are summed over nodes; counters count from before the fault, or from a new start', () => {
+test('gauges are summed over nodes, and counters count from before the fault or from a restart', () => {
   const metrics = [
     sample(0, 'before', 1, { [elections]: 10, [behind]: 0 }),
     sample(0, 'before', 2, { [elections]: 5, [behind]: 0 }),

@@ -1,16 +1,16 @@
-// The metrics that a report shows, out of all that a node has, and how those of several nodes and faults become one figure.
+// Selects the metrics that a report shows, and aggregates them over nodes and faults.
 
 import type { ChaosReport, MetricSample } from '../report-data.ts'
 import { distributionOf } from './distribution.ts'
 import { grouped } from './words.ts'
 
 export interface ReportMetric {
-  /** As in `/metrics`; series with labels are summed. */
+  /** The metric's name in `/metrics`. Labelled series are summed. */
   readonly name: string
   readonly meaning: string
-  /** Over the nodes that answered. */
+  /** How to aggregate over the nodes that responded. */
   readonly of: 'sum' | 'max'
-  /** It only grows: what counts is by how much since the sample before the fault. */
+  /** True for a counter, which is reported as its increase since the sample before the fault. */
   readonly grows: boolean
   readonly unit: 'count' | 'bytes'
 }
@@ -38,7 +38,7 @@ const labels = ['before', 'during', 'after'] as const
 
 export interface MetricRow {
   readonly metric: ReportMetric
-  /** Typical of the faults, and the most that was seen, as text; null: it was not scraped. */
+  /** The formatted median and maximum over all faults, or null if the metric was not scraped. */
   readonly cells: readonly ({ readonly typical: string; readonly most: string } | null)[]
 }
 
@@ -77,7 +77,7 @@ function startOf(name: string, samples: readonly MetricSample[], node: number): 
   return samples.find((sample) => sample.label === 'before' && sample.node === node)?.values[name]
 }
 
-/** A process that began anew counts from 0. */
+/** A counter's increase since `start`. A lower value means that the process restarted and counted from 0. */
 function growth(value: number, start = 0): number {
   return value >= start ? value - start : value
 }

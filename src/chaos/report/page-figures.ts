@@ -1,4 +1,4 @@
-// The parts of `report.html` that show how the cluster fared: phases, failovers, metrics, faults.
+// The sections of `report.html` that show phases, failovers, metrics and faults.
 
 import type { ChaosReport, FailoverKind, Phase } from '../report-data.ts'
 import { binned, distributionOf, niceCeiling, type Distribution } from './distribution.ts'
@@ -96,7 +96,7 @@ function spread(kind: FailoverKind, values: readonly number[], of: Distribution)
 
 function spreadText({ count: often, median, p90, max }: Distribution): string {
   if (often === 1) return `Measured once: ${lasting(max)}`
-  // A number and its unit stay on one line.
+  // A non-breaking space keeps each number and its unit on one line.
   const [typical, most, longest] = [median, p90, max].map((ms) => lasting(ms).replace(' ', '\u00a0'))
   return `${grouped(often)} measurements: median ${typical}, p90 ${most}, max ${longest}`
 }

@@ -1,4 +1,4 @@
-// The look of `report.html`: ink on paper, and colour only for what is data or has a state. The colours are the console's.
+// The CSS of `report.html`. Colour is used only for data and status, and the palette is the console's.
 
 import { charts } from './chart-style.ts'
 import { css, Markup } from './markup.ts'
@@ -268,7 +268,7 @@ const tables = css`
   }
 `
 
-/** Where it is too narrow for a table, a row becomes a block, each cell with its title before it. */
+/** On narrow screens each table row becomes a block, and each cell is preceded by its column title. */
 const stacked = css`
   @media screen and (max-width: 52rem) {
     .stacked,

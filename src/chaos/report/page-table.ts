@@ -1,21 +1,21 @@
-// Tables of `report.html`. On a phone each row of a wide one becomes a block, so every cell carries its column's title; the
-// roles say to screen readers that it is a table even then.
+// The tables of `report.html`. On a phone each row of a wide table becomes a block, so every cell carries its column title. ARIA
+// roles keep it a table for screen readers.
 
 import { html, type Markup, type Part } from './markup.ts'
 
 export interface Column {
   readonly title: string
-  /** Text, not a figure. */
+  /** True for a column of text rather than numbers. */
   readonly words?: boolean
 }
 
 export interface PageCell {
   readonly said: Part
-  /** For a figure that deserves a look. */
+  /** A CSS class that highlights a noteworthy value. */
   readonly className?: string
 }
 
-/** For few narrow columns and many rows. The first column names the row. */
+/** A compact table for a few narrow columns and many rows. The first column is the row header. */
 export function smallTable(titles: readonly string[], rows: readonly (readonly string[])[]): Markup {
   return html`<table class="small">
     <thead>
@@ -35,7 +35,7 @@ export function smallTable(titles: readonly string[], rows: readonly (readonly s
   </table>`
 }
 
-/** The first column names the row. */
+/** A table that stacks on narrow screens. The first column is the row header. */
 export function tableOf(columns: readonly Column[], rows: readonly (readonly PageCell[])[]): Markup {
   const titles = columns.map(({ title, words }) => {
     const className = words === true && html` class="words"`

@@ -1,16 +1,16 @@
-// What charts share: scales, ticks, paths with few digits.
+// Shared chart helpers: scales, ticks and compact SVG paths.
 
 import type { ChaosReport, Timeline } from '../report-data.ts'
 import { html, type Markup } from './markup.ts'
 
-/** Where a chart's data lies in its picture, in pixels, and which stretch of time it shows. */
+/** The horizontal extent of a chart's plot area in pixels, and the duration that it covers. */
 export interface Area {
   readonly left: number
   readonly right: number
   readonly durationMs: number
 }
 
-/** What a panel of the timeline is drawn from; it begins at `y`. */
+/** The input of one timeline panel. `y` is the panel's top edge. */
 export interface PanelInput {
   readonly report: ChaosReport
   readonly slices: Timeline
@@ -18,7 +18,7 @@ export interface PanelInput {
   readonly y: number
 }
 
-/** Height 0: there is nothing to show. */
+/** A rendered timeline panel. Its height is 0 if it has nothing to show. */
 export interface Panel {
   readonly height: number
   readonly drawn: readonly Markup[]
@@ -29,14 +29,14 @@ export function xOf({ left, right, durationMs }: Area, ms: number): number {
   return left + (right - left) * share
 }
 
-/** One digit after the point is a tenth of a pixel. */
+/** Rounds a coordinate to a tenth of a pixel. */
 export const digits = (value: number): number => Math.round(value * 10) / 10
 
 export function polyline(points: readonly (readonly [x: number, y: number])[]): string {
   return points.map(([x, y], i) => `${i === 0 ? 'M' : 'L'}${digits(x)} ${digits(y)}`).join('')
 }
 
-/** Rectangles as one path, which is much shorter than an element for each. */
+/** Draws rectangles as one path, which is much shorter than one element each. */
 export function boxes(
   list: readonly { readonly x: number; readonly y: number; width: number; height: number }[],
 ): string {
@@ -50,7 +50,7 @@ export function boxes(
 
 const steps = [0.1, 0.2, 0.5, 1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21_600]
 
-/** Moments in milliseconds, from 0, at most `most` of them after it. */
+/** Tick positions in milliseconds: 0 and at most `most` more. */
 export function timeTicks(durationMs: number, most: number): number[] {
   const seconds = durationMs / 1000
   const step = steps.find((one) => seconds / one <= most) ?? Math.ceil(seconds / most)
@@ -58,7 +58,7 @@ export function timeTicks(durationMs: number, most: number): number[] {
   return Array.from({ length: count + 1 }, (_, i) => i * step * 1000)
 }
 
-/** `0`, `5 s`, `1:30`, `1:05:00`. */
+/** Formats an elapsed time: `0`, `5 s`, `1:30`, `1:05:00`. */
 export function clock(ms: number): string {
   if (ms === 0) return '0'
   if (ms < 60_000) return `${Number((ms / 1000).toFixed(1))} s`

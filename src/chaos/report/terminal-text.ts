@@ -1,4 +1,4 @@
-// Text for a terminal: colours, wrapping, tables, and nothing in it that a terminal would obey.
+// Terminal text helpers: colours, wrapping, tables and escaping of control characters.
 
 import { styleText } from 'node:util'
 
@@ -9,12 +9,12 @@ export function paintWith(colour: boolean): Paint {
   return colour ? (style, text) => styleText(style, text, { validateStream: false }) : (_, text) => text
 }
 
-/** Values come from logs, and a terminal obeys control characters; they are shown as `\x1b`. */
+/** Escapes control characters, for example as `\x1b`, because values come from logs and a terminal would interpret them. */
 export function printable(text: string): string {
   return text.replace(/\p{C}/gu, (character) => `\\x${(character.codePointAt(0) ?? 0).toString(16).padStart(2, '0')}`)
 }
 
-/** Lines of at most `width` columns, whatever breaks the text had. Words that are longer, such as commands, are left whole. */
+/** Re-wraps text to at most `width` columns, ignoring existing line breaks. Longer words, such as commands, are not split. */
 export function wrapped(text: string, width: number, indent = ''): string[] {
   const lines: string[] = []
   let line = ''
@@ -31,7 +31,7 @@ export function cut(text: string, width: number): string {
   return text.length <= width ? text : `${text.slice(0, Math.max(0, width - 1))}…`
 }
 
-/** Columns aligned, the first to the left, the others to the right, with two spaces between them. */
+/** Aligns rows as a table, two spaces apart. The first column is left-aligned and the others are right-aligned. */
 export function aligned(rows: readonly (readonly string[])[]): string[] {
   const widths = (rows[0] ?? []).map((_, i) => Math.max(...rows.map((row) => row[i]?.length ?? 0)))
   return rows.map((row) =>

@@ -18,7 +18,7 @@ const anomalies: Findings['anomalies'] = Array.from({ length: 40 }, (_, i) => ({
   reproduce: 'chronik chaos leader-kill --seed 7',
 }))
 
-test('the report fits 80 columns, also with large numbers and long names', () => {
+test('the report fits 80 columns, even with large numbers and long names', () => {
   const phases = sampleFindings().phases.map((phase) => ({
     ...phase,
     name: `${phase.name}, and what a long name may have to say beyond that`,
@@ -30,7 +30,7 @@ test('the report fits 80 columns, also with large numbers and long names', () =>
   }
 })
 
-test('the phases stand in a table, with their errors under it', () => {
+test('the phases form a table, with their errors below it', () => {
   const text = drawn({}, 80)
   assert.ok(
     text.includes(`
@@ -45,7 +45,7 @@ back           7,200  7,200         0        0  2.2 ms   14 ms   61 ms    64 ms
   assert.match(text, /fault to new leaders +3  220 ms  260 ms  260 ms {2}│[ █]+│/)
 })
 
-test('anomalies are few lines, however many there are, and the verdict comes last', () => {
+test('any number of anomalies takes only a few lines, and the verdict comes last', () => {
   const text = drawn({ anomalies, totals: { ...sampleFindings().totals, lost: 40 } }, 80)
   assert.match(text, /lost-write \(40\) in chaos-0, chaos-1, chaos-2 and 2 more\n/)
   assert.match(text, /and 35 more\n/)
@@ -54,14 +54,14 @@ test('anomalies are few lines, however many there are, and the verdict comes las
   assert.ok(text.split('\n').length < 60)
 })
 
-test('a terminal is told nothing by what was logged, and colours only where they are wanted', () => {
+test('control characters in logged text are escaped, and colours appear only when enabled', () => {
   assert.ok(!drawn({ anomalies }, 80).includes('\x1b'))
   const coloured = drawn({ anomalies }, 80, true)
   assert.ok(coloured.includes('\x1b[1m'))
   assert.ok(!coloured.includes('\x1b[2J'))
 })
 
-test('what a node said on several lines goes on in one', () => {
+test('multi-line output of a node is joined into one line', () => {
   const text = drawn({ end: { how: 'broken', text: 'Node 1 ended.\n  The port is\nin use.' } }, 80)
   assert.match(text, /Node 1 ended\. The port is in use\./)
 })

@@ -1,4 +1,4 @@
-// The report as text for a terminal or a log: the verdict, the anomalies, then the figures.
+// Renders the report as text for a terminal or a log: the figures, the anomalies and finally the verdict.
 
 import type { ChaosReport, FailoverKind, Phase } from '../report-data.ts'
 import { binned, distributionOf, sparkline } from './distribution.ts'
@@ -8,7 +8,7 @@ import { count, grouped, lasting, roughly, short } from './words.ts'
 
 export interface TextOptions {
   readonly colour: boolean
-  /** Columns; below 60 is taken as 60. */
+  /** The width in columns. Values below 60 are treated as 60. */
   readonly width: number
 }
 
@@ -34,7 +34,7 @@ const marks = {
   inconclusive: { sign: '?', style: 'yellow' },
 } as const
 
-/** Last, where the eye is when a command has ended. */
+/** The verdict is printed last, because that is where users look when a command ends. */
 function ofVerdict({ verdict }: ChaosReport, width: number, paint: Paint): string[] {
   const { sign, style } = marks[verdict.outcome]
   return [
@@ -82,7 +82,7 @@ function phaseRow(phase: Phase, say: (value: number) => string): string[] {
   ]
 }
 
-/** The names of the phases give way. */
+/** Truncates the phase names so that the table fits. */
 function narrow(rows: readonly (readonly string[])[], width: number): string[] {
   const longest = Math.max(...aligned(rows).map((line) => line.length))
   const names = Math.max(...rows.map(([name = '']) => name.length))
@@ -95,7 +95,7 @@ function errorsOf({ name, errors }: Phase, width: number): string[] {
   return said.length === 0 ? [] : wrapped(`${name}: ${said.join(', ')}`, width, '  ')
 }
 
-/** In the order in which they follow a fault. */
+/** The label of each failover kind, in the order in which they occur after a fault. */
 export const failoverKinds: { readonly [K in FailoverKind]: string } = {
   'new leader': 'fault to new leaders',
   'next acknowledgement': 'fault to next acknowledgement',

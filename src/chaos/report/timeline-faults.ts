@@ -1,10 +1,10 @@
-// Faults in the timeline: a band for as long as each lasts, and labels where there is room for them.
+// Draws faults in the timeline: a band for the duration of each, with a label where there is space.
 
 import type { Fault } from '../report-data.ts'
 import { html, type Markup } from './markup.ts'
 import { boxes, clock, digits, label, line, xOf, type Area } from './plot.ts'
 
-/** These happen at one moment; the others last until they are taken back. */
+/** These faults are instantaneous. The others last until they are repaired. */
 const momentary: ReadonlySet<Fault['kind']> = new Set(['corruption', 'command'])
 
 export function endOf({ kind, fromMs, toMs }: Fault, durationMs: number): number {
@@ -16,11 +16,11 @@ interface Extent {
   readonly bottom: number
 }
 
-/** With less room than this for each fault, in pixels, bands would hide what they are to explain. */
+/** The minimum pixels per fault. With less, the bands would hide the curves that they explain. */
 const roomMin = 22
 const stripHeight = 10
 
-/** Bands behind everything or, where there are very many, marks in a strip at the top. */
+/** Draws faults as background bands or, if there are very many, as marks in a strip at the top. */
 export function faultBands(faults: readonly Fault[], area: Area, extent: Extent): Markup[] {
   const dense = isDense(faults, area)
   const { top } = extent
@@ -47,10 +47,13 @@ function isDense(faults: readonly Fault[], { left, right }: Area): boolean {
 
 const rowHeight = 15
 const rowsMax = 3
-/** Of a character, about; labels are short. */
+/** The approximate width of a character in pixels, which is accurate enough for short labels. */
 const characterWidth = 6.4
 
-/** Each label begins where its fault does, in the first row that has room. Without room it is left out: the table has all. */
+/**
+ * Places each label at its fault's start, in the first row with space. Labels that do not fit are omitted, because the table lists
+ * all faults.
+ */
 export function faultLabels(
   faults: readonly Fault[],
   area: Area,

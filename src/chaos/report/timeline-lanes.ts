@@ -7,7 +7,7 @@ import { boxes, digits, label, xOf, type Area, type Panel, type PanelInput } fro
 const titleHeight = 22
 const laneHeight = 20
 const laneGap = 4
-/** The width of a column: shorter changes can't be seen. */
+/** The horizontal resolution in pixels. Shorter changes are not drawn. */
 const pixel = 2
 
 export function lanes({ report, area, y }: PanelInput): Panel {
@@ -57,7 +57,7 @@ function downBar({ fromMs, toMs, how }: DownSpan, area: Area, y: number): Markup
   return html`<path class="down" d="${box}"><title>${how}</title></path>${said}`
 }
 
-/** What is seen: the count at each column of the picture, with equal neighbours as one step. */
+/** Samples the node's leader count at each column of the chart, and merges equal neighbours into one step. */
 function stepsOf({ leaders }: ChaosReport, node: number, area: Area): Step[] {
   const spans = leaders.filter((span) => span.node === node)
   const columns = Math.floor((area.right - area.left) / pixel)

@@ -1,5 +1,4 @@
-// The timeline of a run as a picture: what was acknowledged, what was not, how long it took and who led, over one axis of
-// time, with the faults as bands behind all of it.
+// The timeline chart of a run: throughput, failures, latency and leadership on one time axis, with the faults as background bands.
 
 import type { ChaosReport, Timeline } from '../report-data.ts'
 import { niceCeiling } from './distribution.ts'
@@ -56,7 +55,7 @@ export function timelineSvg(report: ChaosReport, width: number, className: strin
   </svg>`
 }
 
-/** For those who don't see the picture. The tables say the rest. */
+/** The chart's text alternative for screen readers. The tables give the details. */
 function described({ durationMs, faults, phases }: ChaosReport): string {
   const longest = Math.max(0, ...phases.map(({ unavailableMs }) => unavailableMs))
   const told = faults.slice(0, 12).map(({ text, fromMs }) => `${text} at ${clock(fromMs)}`)
@@ -65,11 +64,11 @@ function described({ durationMs, faults, phases }: ChaosReport): string {
   return `Timeline of ${lasting(durationMs)}. ${during} Longest time without an acknowledgement: ${lasting(longest)}.`
 }
 
-/** So many records, on average, make a slice that shows more than chance. */
+/** The average number of records that a slice needs to show more than noise. */
 const recordsPerSlice = 50
 const slicesMin = 80
 
-/** Slices put together until there are at most `most`, and enough records in them for a calm curve. */
+/** Merges adjacent slices until there are at most `most`, with enough records in each for a smooth curve. */
 export function merged(timeline: Timeline, most: number): Timeline {
   const { everyMs, acknowledged, failed, latencyP99Ms } = timeline
   const { length } = acknowledged
@@ -94,7 +93,7 @@ export function merged(timeline: Timeline, most: number): Timeline {
 function throughput({ slices, area, y }: PanelInput): Panel {
   const { everyMs, acknowledged } = slices
   if (acknowledged.length === 0) return { height: 0, drawn: [] }
-  // The last slice may be a part of one: it would draw a fall that never was.
+  // Drop a partial last slice, which would look like a drop in throughput.
   const whole = acknowledged.slice(0, Math.max(1, Math.floor(area.durationMs / everyMs)))
   const rates = whole.map((records) => (records * 1000) / everyMs)
   const top = niceCeiling(Math.max(...rates))
@@ -116,7 +115,7 @@ function throughput({ slices, area, y }: PanelInput): Panel {
   }
 }
 
-/** Left out where everything was acknowledged. */
+/** The panel of failed records. It is omitted if every record was acknowledged. */
 function failures({ slices, area, y }: PanelInput): Panel {
   const { everyMs, failed } = slices
   const most = Math.max(0, ...failed)
@@ -140,7 +139,7 @@ function failures({ slices, area, y }: PanelInput): Panel {
   }
 }
 
-/** Powers of ten, since a failover takes a hundred times as long as a quiet moment. */
+/** The latency panel. Its scale is logarithmic, because latency during a failover is a hundred times the usual. */
 function latency({ slices, area, y }: PanelInput): Panel {
   const { everyMs, latencyP99Ms } = slices
   const known = latencyP99Ms.filter((ms) => ms !== null)
@@ -165,7 +164,7 @@ function latency({ slices, area, y }: PanelInput): Panel {
   }
 }
 
-/** Stretches without a gap. A single value is drawn as a short line. */
+/** Splits the values into runs without nulls. A single value is drawn as a short line. */
 function runs(values: readonly (number | null)[]): (readonly [at: number, value: number])[][] {
   const found: (readonly [number, number])[][] = []
   values.forEach((value, i) => {

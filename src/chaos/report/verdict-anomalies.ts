@@ -1,24 +1,24 @@
-// What the verdict says of anomalies: what was lost, where, and what else went wrong.
+// The verdict's sentences about anomalies: what was lost, where, and what else went wrong.
 
 import type { AnomalyName } from '../history/anomaly.ts'
 import type { Findings, ReportedAnomaly } from '../report-data.ts'
 import { anomalyMeanings } from './anomaly-meanings.ts'
 import { count, grouped, enumerated, times } from './words.ts'
 
-/** Of one name, in the order found. */
+/** All anomalies with the same name, in the order in which they were found. */
 export interface AnomalyGroup {
   readonly name: AnomalyName
   readonly meaning: string
-  /** The first that has this name. */
+  /** The first anomaly with this name. */
   readonly first: ReportedAnomaly
   readonly all: readonly ReportedAnomaly[]
-  /** Partitions, groups, topics, each once. */
+  /** The distinct partitions, groups and topics affected. */
   readonly places: readonly string[]
 }
 
 const losses: readonly AnomalyName[] = ['lost-write', 'unseen', 'vanished']
 
-/** Losses first, then in the order in which they were found. */
+/** Groups anomalies by name. Losses come first, and the rest keep the order in which they were found. */
 export function groupAnomalies(anomalies: readonly ReportedAnomaly[]): AnomalyGroup[] {
   const groups = [...Map.groupBy(anomalies, ({ name }) => name)].flatMap(([name, all]) => {
     const [first] = all
@@ -34,7 +34,7 @@ function rank(name: AnomalyName): number {
   return at < 0 ? losses.length : at
 }
 
-/** `wasRead`: the whole log was read back, so that the absence of a loss is known. */
+/** `wasRead` is true if the whole log was read back, which is required to claim that nothing was lost. */
 export function headlineOfAnomalies(findings: Findings, wasRead: boolean): string {
   const { anomalies, totals } = findings
   if (totals.lost > 0) {
@@ -49,7 +49,7 @@ export function headlineOfAnomalies(findings: Findings, wasRead: boolean): strin
 
 const namesMax = 3
 
-/** What each name means, how often and where it was found, and the first finding in full. */
+/** One sentence per anomaly name: its meaning, how often and where it occurred, and its first occurrence in full. */
 export function anomalySentences({ anomalies }: Findings): string[] {
   const groups = groupAnomalies(anomalies)
   const rest = groups.slice(namesMax).map(({ name }) => name)

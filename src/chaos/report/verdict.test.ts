@@ -25,7 +25,7 @@ const lost: ReportedAnomaly = {
   reproduce: 'chronik chaos leader-kill --seed 7',
 }
 
-/** Outcome, headline and sentences, one a line; an indented line goes on with the one before. */
+/** Each expected text has the outcome, the headline and the sentences, one per line. An indented line continues the previous one. */
 const cases: readonly (readonly [string, Partial<Findings>, string])[] = [
   [
     'all is well',
@@ -203,7 +203,7 @@ To reproduce: chronik chaos leader-kill --repeat 3 --seed 7`,
 ]
 
 for (const [name, changes, expected] of cases) {
-  test(`the verdict where ${name}`, () => {
+  test(`the verdict when ${name}`, () => {
     const { ok, outcome, headline, sentences } = chaosVerdict(sampleFindings(changes))
     const said = [`${outcome}: ${headline}`, ...sentences].join('\n')
     assert.equal(said, expected.replaceAll('\n  ', ' '))
@@ -216,7 +216,7 @@ test('a log that holds fewer records than were acknowledged proves nothing', () 
   assert.equal(outcome, 'inconclusive')
 })
 
-test('a single record of unknown outcome is told as one', () => {
+test('a single record with an unknown outcome is described in the singular', () => {
   for (const [indeterminateFound, said] of [
     [0, 'it was not written'],
     [1, 'it was written'],
@@ -227,7 +227,7 @@ test('a single record of unknown outcome is told as one', () => {
   }
 })
 
-test('faults of several kinds on one node name it', () => {
+test('faults of several kinds on one node are attributed to that node', () => {
   const both = [...killed(2, 1), { ...killed(2, 1)[0]!, kind: 'pause' as const }]
   const { sentences } = chaosVerdict(sampleFindings({ faults: both }))
   assert.match(sentences[0] ?? '', /while node 2 was killed once and paused once; all/)

@@ -1,5 +1,5 @@
-// The verdict of a run in plain words. It says no more than was checked: "nothing was lost" needs records that were
-// acknowledged, and the whole log read back.
+// The verdict of a run in plain words. It claims only what was checked: "nothing was lost" requires acknowledged records and a
+// complete read of the log.
 
 import type { Findings, Totals, ChaosVerdict } from '../report-data.ts'
 import { anomalySentences, headlineOfAnomalies } from './verdict-anomalies.ts'
@@ -22,7 +22,7 @@ export function chaosVerdict(findings: Findings): ChaosVerdict {
   return { ok: true, outcome: 'passed', headline: goodHeadline(findings), sentences }
 }
 
-/** A backup is always a little behind. */
+/** The headline of a passed run. After a disaster it states the backup's lag, which is never zero. */
 function goodHeadline({ failovers, pipeline }: Findings): string {
   if (pipeline !== undefined) return 'The output is exact, and nothing was lost.'
   const behind = failovers.filter(({ what }) => what === 'not in the backup')
@@ -81,7 +81,7 @@ function interruption({ rounds, repeat }: Findings, text: string): string[] {
   return [`${text} ${grouped(rounds)} of ${count(repeat, 'round')} ${be(rounds)} complete.`]
 }
 
-/** Records were acknowledged, and the log was read whole by the client that the checks rely on. */
+/** Whether a pass would mean anything: records were acknowledged, and the checks' client read the entire log. */
 export function isProven({ totals, readBack }: Findings): boolean {
   const wasRead = readBack[0]?.result === 'equal'
   const owed = totals.acknowledged - totals.forgone
@@ -125,7 +125,7 @@ function ofAcknowledged(findings: Findings): string {
   return `${acknowledged}; ${all} read back${howOften(totals)}.`
 }
 
-/** A producer that is not idempotent may write a record again when it tries again: that breaks no promise. */
+/** A non-idempotent producer may write duplicates when it retries, which violates no guarantee. */
 function howOften({ duplicated, reordered }: Totals): string {
   if (duplicated + reordered === 0) return ', once and in order'
   const said = [
@@ -135,7 +135,7 @@ function howOften({ duplicated, reordered }: Totals): string {
   return `, with ${enumerated(said)} because the producer is not idempotent`
 }
 
-/** Records without an acknowledgement, of which either outcome may be right. */
+/** The sentences about unacknowledged records: those with an unknown outcome and the rejected ones. */
 function ofOthers(findings: Findings): string[] {
   const { totals, anomalies } = findings
   const { failed, indeterminate } = totals

@@ -1,6 +1,6 @@
-// Figures as a person says them.
+// Formats numbers, counts and durations for the report's sentences.
 
-/** `18,000`. */
+/** Formats an integer with thousands separators: `18,000`. */
 export function grouped(value: number): string {
   return value.toLocaleString('en-GB', { maximumFractionDigits: 0 })
 }
@@ -21,7 +21,7 @@ export function enumerated(items: readonly string[]): string {
   return `${items.slice(0, -1).join(', ')} and ${items.at(-1)}`
 }
 
-/** Two or three figures that count: `0.4 ms`, `23 ms`, `1.35 s`, `12.4 s`, `3 min 20 s`. */
+/** Formats a duration with two or three significant digits: `0.4 ms`, `23 ms`, `1.35 s`, `12.4 s`, `3 min 20 s`. */
 export function lasting(ms: number): string {
   if (ms < 9.95) return `${Number(ms.toFixed(1))} ms`
   if (ms < 999.5) return `${Math.round(ms)} ms`
@@ -34,7 +34,7 @@ export function lasting(ms: number): string {
   return pair(Math.floor(minutes / 60), 'h', minutes % 60, 'min')
 }
 
-/** The length of a run: `8.4 s`, `32 s`, `3 min 20 s`. */
+/** Formats a run's duration with less precision: `8.4 s`, `32 s`, `3 min 20 s`. */
 export function roughly(ms: number): string {
   if (ms < 1_000 || ms >= 99_500) return lasting(ms)
   return `${Number((ms / 1000).toFixed(ms < 9_950 ? 1 : 0))} s`
@@ -44,7 +44,7 @@ function pair(large: number, largeUnit: string, small: number, smallUnit: string
   return small === 0 ? `${large} ${largeUnit}` : `${large} ${largeUnit} ${small} ${smallUnit}`
 }
 
-/** `950`, `12.3k`, `1.2M`: for the narrow places of charts. */
+/** Formats a number compactly for charts: `950`, `12.3k`, `1.2M`. */
 export function short(value: number): string {
   if (value < 999.5) return String(Math.round(value))
   if (value < 999_500) return `${figures(value / 1e3)}k`

@@ -32,7 +32,7 @@ export class Operator {
     this.#parts = parts
   }
 
-  /** Resolves when the cluster has at least so many nodes, and the new ones serve clients. */
+  /** Adds nodes until the cluster has at least `size`, and resolves when the new ones serve clients. */
   async growTo(size: number): Promise<void> {
     const { subject, monitor, view, stopping } = this.#parts
     while (subject.ids.length < size) {
@@ -43,7 +43,10 @@ export class Operator {
     }
   }
 
-  /** Runs `meanwhile` once the removal has begun. An interrupted run finishes the removal too, so that it knows its nodes. */
+  /**
+   * Removes a node and runs `meanwhile` once the removal has begun. Even an interrupted run finishes the removal, so that its node
+   * list stays correct.
+   */
   async remove(node: number, meanwhile?: () => Promise<void>): Promise<void> {
     const { subject, journal, view, stopping } = this.#parts
     const remove = ['remove', String(node), '--yes']
@@ -72,13 +75,13 @@ export class Operator {
     return this.#cluster('balance', '--execute', '--no-wait')
   }
 
-  /** `targets`: the replicas of each partition. */
+  /** `targets` lists the new replicas, indexed by partition. */
   beginReassignment(targets: readonly (readonly number[])[]): Promise<void> {
     const moves = targets.map((replicas, partition) => ({ partition, replicas }))
     return this.#withClient((client) => reassignPartitions(client, this.options.topic, moves))
   }
 
-  /** Shows how many moves the next fault will meet. */
+  /** Shows in the live view how many partitions are moving when the next fault is injected. */
   async noteMoves(): Promise<void> {
     const moving = (await this.#withClient(listReassignments)).get(this.options.topic) ?? []
     this.#parts.view.note(`${count(moving.length, 'partition')} moving`)

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import type { ChaosOptions } from '../options.ts'
 
-/** Writes the cluster's secret, without which a single node accepts no joins. */
+/** Returns the node flags. It also writes the cluster secret, without which a single node accepts no joins. */
 export function scalingSettings({ directory }: Pick<ChaosOptions, 'directory'>): string[] {
   const secretFile = path.join(directory, 'cluster-secret')
   writeFileSync(secretFile, randomUUID(), { mode: 0o600 })

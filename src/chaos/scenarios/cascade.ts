@@ -1,4 +1,4 @@
-// One node after the other is killed until none is left, with records sent in between; then all are started again.
+// Kills the nodes one by one until none is left, producing after each kill, and then restarts them all.
 
 import { everythingAcknowledged, goesOn, nothingAcknowledged } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
@@ -9,7 +9,7 @@ export const cascade: Scenario = {
   name: 'cascade',
   what: 'Kills the nodes one by one until none is left, produces after each kill, then restarts them all.',
   stepwise: true,
-  // Long enough for a failover on a busy machine; what is sent without a majority fails after it.
+  // Long enough for a failover on a busy machine. Records sent without a majority fail after this timeout.
   deliveryMs: 6_000,
   roundMs: 24_000,
   async run(stage) {

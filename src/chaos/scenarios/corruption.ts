@@ -1,4 +1,4 @@
-// A node's disk returns other bytes than were written: while the node runs, and when it starts.
+// Corrupts a node's files, first while it runs and then while it is down.
 
 import { everythingAcknowledged, goesOn } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
@@ -6,7 +6,7 @@ import type { Scenario } from '../scenario.ts'
 export const corruption: Scenario = {
   name: 'corruption',
   what: 'Corrupts the files of a node, while it runs and while it is down; it must repair them from the other replicas.',
-  // So that there are segments soon.
+  // Large records, so that segments are written early.
   recordBytes: 16_000,
   roundMs: 12_000,
   async run(stage) {

@@ -1,4 +1,4 @@
-// The whole cluster is lost with all its disks, and what a backup had is restored into another one.
+// Destroys the whole cluster with all its disks, and restores its backup into a new cluster.
 
 import { BEHIND_MS_MAX } from '../disaster/disaster.ts'
 import type { Expectation } from '../expectations.ts'

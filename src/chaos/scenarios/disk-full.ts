@@ -1,4 +1,4 @@
-// The disk of the busiest leader takes not a byte more.
+// Fills the disk of the node that leads the most partitions.
 
 import { everythingAcknowledged, goesOn } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
@@ -7,7 +7,7 @@ export const diskFull: Scenario = {
   name: 'disk-full',
   what: 'Fills the disk (a small dedicated file system) of the node that leads the most partitions, then frees the space.',
   smallDisks: true,
-  // What is small fits into the journal, which has its room already.
+  // Large records, because small ones would fit into the preallocated journal.
   recordBytes: 16_000,
   roundMs: 10_000,
   async run(stage) {

@@ -1,4 +1,4 @@
-// The node that leads most partitions is killed under load.
+// Kills the node that leads the most partitions, under load.
 
 import { everythingAcknowledged, goesOn } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'

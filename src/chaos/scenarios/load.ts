@@ -1,4 +1,4 @@
-// Nothing is broken: for a cluster that the run may not touch, or that somebody else breaks meanwhile.
+// Load without faults, for a cluster that the run must not touch or into which someone else injects faults.
 
 import { goesOn } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'

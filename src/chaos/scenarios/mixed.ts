@@ -1,5 +1,5 @@
-// Whatever may happen, in an order of chance: nodes killed, frozen, cut off, out of disk, damaged, alone and together, and mended in
-// another order. The seed decides it all.
+// Injects all kinds of faults in random order: kills, pauses, network partitions, full disks and corruption, on one node or several.
+// Repairs also come in random order. The seed determines everything.
 
 import type { Prng } from '../../env/sim/prng.ts'
 import type { BreakageName } from '../breakages.ts'
@@ -7,7 +7,7 @@ import { everythingAcknowledged, goesOn, mayWait } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Stage } from '../stage.ts'
 
-/** Between two spells of trouble everything is mended and has to work. */
+/** The length of one period of faults. Between periods, all faults are repaired and the cluster must work. */
 const SPELL_MS = 15_000
 const usual = ['kill', 'kill', 'kill', 'stop', 'pause', 'cut-off', 'mute', 'deafen'] as const
 
@@ -36,16 +36,16 @@ export const mixed: Scenario = {
   },
 }
 
-/** Something breaks, or something is mended. */
+/** Injects or repairs one fault. */
 async function oneStep(stage: Stage): Promise<void> {
   const { chance, ids, broken } = stage
   const intact = ids.filter((id) => !broken.includes(id))
   const minority = ids.length - stage.majority
-  // Now and then more than the cluster can go on without.
+  // Occasionally allow more faults than the cluster can tolerate.
   const most = chance.chance(0.15) ? ids.length : minority
   if (broken.length > 0 && (broken.length >= most || chance.chance(0.5))) {
     const node = chance.pick(broken)
-    // Without a majority, a node that is started serves only once others are mended too.
+    // Without a majority, a restarted node serves only after others are repaired too, so do not wait for it.
     if (broken.length - 1 > minority) stage.launch(node)
     else await stage.mend(node)
   } else if (intact.length > 0) {

@@ -1,4 +1,4 @@
-// The busiest leader loses the other nodes, while clients still reach it: in both directions, and in each alone.
+// Isolates the busiest leader from its peers, in both directions and then in each one alone. Clients can still reach it.
 
 import { everythingAcknowledged, goesOn } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'

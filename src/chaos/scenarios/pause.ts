@@ -1,4 +1,4 @@
-// The busiest leader stops without dying, and goes on later without knowing that others lead.
+// Pauses the busiest leader, which later resumes without knowing that it has lost leadership.
 
 import { everythingAcknowledged, goesOn } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'

@@ -1,4 +1,4 @@
-// Every partition moves to random nodes, and a node is killed meanwhile. Then the same with targets that change on the way.
+// Moves every partition to random nodes and kills a node meanwhile. Then repeats this with targets that change mid-move.
 
 import { everythingAcknowledged, goesOn } from '../expectations.ts'
 import { finishDespiteKill } from '../scaling/faults.ts'

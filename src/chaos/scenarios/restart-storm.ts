@@ -1,4 +1,4 @@
-// Nodes that hardly run before they are killed again: during their start, an election, while they catch up.
+// Kills nodes again shortly after they restart: during startup, during an election or while they catch up.
 
 import { goesOn, mayWait } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'

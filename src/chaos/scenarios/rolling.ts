@@ -1,4 +1,4 @@
-// Every node in turn is away for a moment: stopped in order, as for an upgrade, then killed.
+// A rolling restart, first with graceful shutdowns as in an upgrade, and then with SIGKILL.
 
 import { everythingAcknowledged, goesOn } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'

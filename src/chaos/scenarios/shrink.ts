@@ -1,4 +1,5 @@
-// The two oldest nodes are removed, which leaves `--nodes` nodes. Two new ones join before each later round, so the founders are replaced.
+// Removes the two oldest nodes, which leaves `--nodes` nodes. Two new ones join before each later round, so the original nodes are
+// eventually replaced.
 
 import { everythingAcknowledged, goesOn } from '../expectations.ts'
 import { killDuringMoves } from '../scaling/faults.ts'

@@ -1,4 +1,4 @@
-// Several nodes killed in the same moment: so many that no majority is left, then all of them.
+// Kills several nodes simultaneously: first a majority, then all of them.
 
 import { goesOn, mayWait, nothingAcknowledged } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'

@@ -1,4 +1,4 @@
-// Findings as large as a run of twenty minutes may make them: five nodes, 240 faults, thousands of changes of leaders.
+// Test findings as large as those of a twenty-minute run: five nodes, 240 faults and thousands of leader changes.
 
 import type { Fault, FaultKind, Findings } from '../report-data.ts'
 import { sampleFindings } from './sample-findings.ts'

@@ -1,11 +1,11 @@
-// Findings of a run that never took place, for tests of whatever draws them: a leader killed three times, seen from outside.
+// Made-up findings for tests of the report renderers: a run in which a leader is killed three times.
 
 import type { DownSpan, Failover, Fault, Findings, LeaderSpan, Phase } from '../report-data.ts'
 
 const roundMs = 10_000
 const rounds = 3
 
-/** A good run: 18,000 records acknowledged, 18 not known and 2 of them found. `changes` replaces whole parts. */
+/** A passing run: 18,000 records acknowledged and 18 indeterminate, 2 of which were found. `changes` overrides top-level fields. */
 export function sampleFindings(changes: Partial<Findings> = {}): Findings {
   return {
     version: 1,

@@ -1,4 +1,4 @@
-// A terminal that remembers what a person would see: enough of one for the live view, folding lines that are too long.
+// A minimal terminal emulator for tests of the live view. It tracks the visible text and wraps long lines.
 
 import type { Terminal } from '../live/terminal.ts'
 
@@ -21,7 +21,7 @@ export class Screen implements Terminal {
     return { columns: this.columns, rows: this.rows }
   }
 
-  /** What is seen, without the blanks at the ends of lines. */
+  /** The visible text, without trailing spaces. */
   get text(): string {
     return this.#lines
       .map((line) => line.trimEnd())
@@ -29,7 +29,7 @@ export class Screen implements Terminal {
       .trimEnd()
   }
 
-  /** As terminals do it: lines that no longer fit are folded, and the cursor stays with its text. */
+  /** Shrinks the window as real terminals do: long lines wrap, and the cursor moves with its text. */
   narrow(columns: number): void {
     const folded: string[] = []
     let row = 0

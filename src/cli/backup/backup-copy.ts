@@ -66,7 +66,7 @@ export async function withOpenCopy(
   }
 }
 
-/** The `--at` that opens the backup as it was before the chunk, if there is one. */
+/** Suggests the `--at` time, if any, that opens the backup as it was before the missing chunk was written. */
 async function adviceBefore(
   { writtenMs }: MissingChunk,
   store: ObjectStore,
@@ -84,7 +84,7 @@ async function adviceBefore(
   }
 }
 
-/** The newest complete one whose index can be read. */
+/** Returns the newest complete copy older than `before` whose index is readable. */
 async function olderCopy(
   store: ObjectStore,
   which: { readonly name: string; readonly atMs: number | undefined; readonly before: string | undefined },

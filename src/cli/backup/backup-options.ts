@@ -1,4 +1,4 @@
-// What the commands around backups share: the world that they work in, and which backup is meant.
+// What the backup commands share: their I/O dependencies, and the options that name a backup and its key.
 
 import type { Command } from 'commander'
 import { callHttp } from '../../env/node/http-client.ts'

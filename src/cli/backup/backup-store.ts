@@ -1,4 +1,4 @@
-// The store that holds backups: the one of the nodes, by the same settings, or another one.
+// Opens the object store that holds backups: the one in a node's configs, or the one given by `--store`.
 
 import type { Command } from 'commander'
 import { objectStoreConfigs, objectStoreProblem, parseObjectStore } from '../../base/config/object-store-configs.ts'
@@ -38,7 +38,7 @@ export function withStore(command: Command): Command {
     .option('--set <name=value>', 'an object store config, such as chronik.s3.region; repeatable', collect)
 }
 
-/** Gives the action the store, and closes it. What goes wrong with it becomes a Failure. */
+/** Opens the store and runs `action` with it. Object store errors become a `Failure`. */
 export async function withOpenStore<T>(
   world: StoreWorld,
   given: GivenStore,
@@ -60,7 +60,7 @@ export async function withOpenStore<T>(
 async function configsOf(world: StoreWorld, given: GivenStore) {
   const { storeEnv } = world
   const address = given.store === undefined ? undefined : addressOf(given.store, world)
-  // What a node has for its bucket says nothing of another store that is a directory.
+  // A node's bucket configs do not apply when --store names a directory.
   const isDirectory = address !== undefined && parseObjectStore(address)?.kind === 'directory'
   const environment = isDirectory ? {} : world.environment
   const path = isDirectory ? undefined : (given.config ?? environment[CONFIG_ENVIRONMENT])

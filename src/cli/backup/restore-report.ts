@@ -8,7 +8,7 @@ import { remedyFor, type RestorePlan } from '../../restore/restore-plan.ts'
 import type { RestoredCluster } from '../../restore/restore-run.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
 
-/** In one warning about many topics. */
+/** The maximum number of topic names listed in one warning. */
 const NAMES_SHOWN = 10
 const ABORTED_SHOWN = 1000
 

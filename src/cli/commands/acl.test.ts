@@ -1,4 +1,4 @@
-// `chronik acl` against a node that keeps to the rules. Who comes without a login is User:ANONYMOUS.
+// Tests `chronik acl` against a node that enforces ACLs. Unauthenticated clients are User:ANONYMOUS.
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
@@ -19,7 +19,7 @@ before(async () => {
 })
 after(() => node.stop())
 
-test('rules are added, listed by what they cover, kept to, and removed', async () => {
+test('ACLs are added, listed by the resources they cover, enforced and removed', async () => {
   await run('topic create orders')
   const added = await run('acl add --user alice --allow read,describe-configs --topic ord --prefix')
   assert.deepEqual([added.code, added.said], [0, 'added 2 ACLs'])
@@ -57,7 +57,7 @@ test('rules are added, listed by what they cover, kept to, and removed', async (
   assert.match((await run('acl remove --user alice --yes')).said, /no ACLs match/)
 })
 
-test('what is no rule is told, with what to give', async () => {
+test('an incomplete or invalid ACL is rejected with a hint at the right options', async () => {
   const cases: Readonly<Record<string, RegExp>> = {
     'add --user a --allow read': /give the resource: --topic/,
     'add --allow read --topic t': /--user/,

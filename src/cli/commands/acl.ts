@@ -1,4 +1,4 @@
-// `chronik acl`: add, list and remove access rules.
+// `chronik acl`: adds, lists and removes ACLs.
 
 import { Command } from 'commander'
 import { addAcls, findAcls, removeAcls } from '../../client/admin/acls.ts'
@@ -189,7 +189,7 @@ function remove(world: () => DataWorld): Command {
     })
 }
 
-/** Null: nobody is named. */
+/** Returns the principal, or null if neither --user nor --token is given. */
 function whomOf({ user, token }: GivenRule): string | null {
   if (token === true && user !== undefined) {
     throw usage('give either --user or --token')
@@ -198,7 +198,7 @@ function whomOf({ user, token }: GivenRule): string | null {
   return user === undefined ? null : principalOf(user)
 }
 
-/** One for each operation that is given, or for all. */
+/** Returns one filter per given operation, or a single filter for all operations if none is given. */
 function filtersOf(given: GivenRule): AclBindingFilter[] {
   const filter = { ...ANY_ACL, ...patternOf(given), principal: whomOf(given), host: given.host ?? null }
   const permissions = permissionsOf(given)

@@ -18,7 +18,7 @@ export function deleteCopy(world: () => BackupWorld): Command {
     .requiredOption('--copy <id>', 'the copy, from "chronik backup list"')
     .option('-y, --yes', 'confirm the deletion')
     .action(async (_: unknown, own: Command) => {
-      // `backup` has some of the same options, and takes them wherever they stand.
+      // The parent command `backup` has some of the same options and consumes them at any position.
       const given = own.optsWithGlobals<Given>()
       const { name, copy } = given
       const here = world()

@@ -1,4 +1,4 @@
-// `chronik backup list`: which backups a store holds.
+// `chronik backup list`: lists the backups in a store.
 
 import { Command } from 'commander'
 import { type BaseFacts, factsOfBases } from '../../backup/bases.ts'
@@ -17,7 +17,7 @@ export function list(world: () => BackupWorld): Command {
     .description('Lists the copies of all backups in a store, with the time range that each can restore.')
     .option('--json', 'print one JSON object per line')
     .action(async (_: unknown, own: Command) => {
-      // `backup` has some of the same options, and takes them wherever they stand.
+      // The parent command `backup` has some of the same options and consumes them at any position.
       const given = own.optsWithGlobals<Given>()
       const here = world()
       await withOpenStore(here, given, async (store) => {

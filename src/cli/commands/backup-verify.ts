@@ -1,4 +1,4 @@
-// `chronik backup verify`: reads a backup back, and says whether it is whole.
+// `chronik backup verify`: reads a backup back and reports whether it is intact.
 
 import { Command } from 'commander'
 import type { OpenBackup } from '../../backup/open-backup.ts'
@@ -13,7 +13,7 @@ interface Given extends GivenCopy {
   readonly json?: boolean
 }
 
-/** The total is reported too. */
+/** The maximum number of problems printed. The total count is always reported. */
 const PROBLEMS_SHOWN = 20
 
 export function verify(world: () => BackupWorld): Command {
@@ -21,7 +21,7 @@ export function verify(world: () => BackupWorld): Command {
     .description('Reads a whole copy of a backup and reports missing or corrupt data.')
     .option('--json', 'print one JSON object')
     .action(async (_: unknown, own: Command) => {
-      // `backup` has some of the same options, and takes them wherever they stand.
+      // The parent command `backup` has some of the same options and consumes them at any position.
       const given = own.optsWithGlobals<Given>()
       const here = world()
       const sealer = await sealerOf(here, given)

@@ -42,7 +42,7 @@ after(async () => {
   await directory.remove()
 })
 
-test('a cluster is copied, listed and verified, its passwords under a key', async () => {
+test('a cluster is backed up, listed and verified, with its credentials encrypted by a key', async () => {
   await run('topic create orders')
   assert.equal((await run('produce orders')).code, 0)
   const missing = await run('backup --store STORE --once')
@@ -74,8 +74,8 @@ test('a cluster is copied, listed and verified, its passwords under a key', asyn
   assert.deepEqual([none.code, /no complete backup other/.test(none.said)], [1, true])
 })
 
-test('a damaged copy names the older one, and is deleted only with --yes', async () => {
-  // Two copies of what the test before this one wrote.
+test('the error for a damaged copy names the older copy, and deleting a copy requires --yes', async () => {
+  // Makes two copies of the backup that the previous test wrote.
   const [source, folder] = ['cluster', 'two'].map((name) => join(directory.path, 'store/backups', name)) as [
     string,
     string,
@@ -87,7 +87,7 @@ test('a damaged copy names the older one, and is deleted only with --yes', async
   const chunks = join(folder, newer, 'chunks')
   const chunk = join(chunks, readdirSync(chunks).toSorted()[0]!)
   const bytes = readFileSync(chunk)
-  // First a record, then the index.
+  // Corrupt a record first, then the index.
   for (const at of [70, bytes.length - 1]) {
     bytes[at]! ^= 1
     writeFileSync(chunk, bytes)
@@ -104,7 +104,7 @@ test('a damaged copy names the older one, and is deleted only with --yes', async
   assert.equal((await run('backup verify --store STORE --name two')).code, 0)
 })
 
-test('what is given wrongly is refused with what to do', async () => {
+test('invalid arguments are rejected with advice', async () => {
   for (const [args, why] of [
     ['backup --once', /--store s3:/],
     ['backup --store STORE --name a/b', /--name: use up to 100 letters/],

@@ -30,7 +30,7 @@ interface Given extends BackupNamed, AccessOptions, AdminAccess {
 
 const DAY_MS = 24 * 3_600_000
 const SAY_MS = 60_000
-/** For an election of the controller. */
+/** How long the first metadata read waits for a controller to be elected. */
 const FIRST_READ_MS_MAX = 60_000
 const RETRY_MS = 250
 
@@ -79,7 +79,7 @@ async function run(world: BackupWorld, given: Given): Promise<void> {
     (store) =>
       withCluster(world, given, async (cluster) => {
         for (const warning of await store.checkWriting()) world.say(`warning: ${warning}`)
-        // Loaded only by this command.
+        // Imported lazily because only this command needs it.
         const module = await import('../../backup/backup-run.ts')
         const options = { env: world.storeEnv, cluster, store, metadata, sealer, metrics, ...plan }
         const backup = new module.BackupRun(options)
@@ -138,7 +138,7 @@ async function whileElecting<T>({ env }: BackupWorld, client: AdminClient, ask: 
   }
 }
 
-/** Until the function that it returns is called. */
+/** Prints the backup's status periodically until the returned function is called. */
 function sayNowAndThen(world: BackupWorld, backup: BackupRun): () => void {
   const { timers } = world.env
   const say = (): void => {

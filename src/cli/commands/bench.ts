@@ -1,5 +1,5 @@
-// `chronik bench`: how fast a running cluster takes records, and whether it has them all afterwards. Chronik's own client writes and
-// reads, in this one process, so it may itself be the limit.
+// `chronik bench`: measures a running cluster's produce throughput and checks that all records can be read back. The producer and
+// consumer are Chronik's own client and run in this one process, so the client may be the bottleneck.
 
 import { Command } from 'commander'
 import { SECONDS } from '../../base/metrics/buckets.ts'
@@ -28,7 +28,7 @@ interface Plan {
   readonly seconds: number
   readonly partitions: number
   readonly recordBytes: number
-  /** Records a second; absent: as fast as it goes. */
+  /** Records per second. Undefined means unlimited. */
   readonly rate: number | undefined
 }
 
@@ -126,7 +126,7 @@ async function write(world: DataWorld, cluster: Cluster, plan: Plan): Promise<Wr
   return { latencies: latencies.snapshot(), tookMs: clock.monotonicMs() - startMs }
 }
 
-/** Resolves with the milliseconds that it took; fails when there are fewer records than were acknowledged. */
+/** Returns the elapsed milliseconds. Fails if fewer records can be read than were acknowledged. */
 async function readAll(
   world: DataWorld,
   cluster: Cluster,

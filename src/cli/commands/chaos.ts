@@ -1,4 +1,4 @@
-// `chronik chaos`: breaks a cluster of real processes while records are written, and tells whether any was lost.
+// `chronik chaos`: injects faults into a cluster of real processes while producing, and reports whether any record was lost.
 
 import { Command } from 'commander'
 import { bootstrapServer } from '../kafka-spellings.ts'

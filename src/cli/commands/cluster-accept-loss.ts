@@ -1,4 +1,5 @@
-// `chronik cluster accept-loss`: what is left of partitions that lost most of their replicas, and the word to go on with that.
+// `chronik cluster accept-loss`: shows the surviving data of partitions that lost a majority of their replicas, and with --yes brings
+// them back online with that data.
 
 import { Command } from 'commander'
 import type { LeaderlessPartition, Losses, PartitionName } from '../../admin/loss-admin.ts'
@@ -41,9 +42,9 @@ export function acceptLoss(world: () => AdminWorld): Command {
     })
 }
 
-/** `overview`: the command that shows all losses. */
+/** Filters the losses by topic and partition. `overview` is the command line that shows all losses. */
 function wantedOf(found: Losses, topic: string | undefined, partition: number | undefined, overview: string): Losses {
-  // What else is missing shows once the new disks have their places.
+  // Partitions that are leaderless for other reasons are shown only after the new disks have joined.
   if (topic === undefined && found.newDisks.length > 0) {
     return { ...found, partitions: found.partitions.filter(({ why }) => why === null) }
   }
@@ -87,7 +88,7 @@ const NOTHING_TO_ACCEPT = 'nothing to accept: every selected partition has a lea
 
 const bare = ({ topic, partition }: PartitionName): PartitionName => ({ topic, partition })
 
-/** A line for each reason. */
+/** Formats one line per reason, with the partitions that it applies to. */
 function whysOf(refused: readonly (PartitionName & { readonly why: string | null })[]): string {
   const byWhy = new Map<string | null, PartitionName[]>()
   for (const one of refused) {

@@ -32,7 +32,7 @@ export function balance(world: () => AdminWorld): Command {
       await moving.applyThrottle()
       const plan = await (execute ? client.change('balance', { limit }) : client.query('balance', { limit }))
       await here.output.write(given.json === true ? `${JSON.stringify(plan)}\n` : balanceText(plan))
-      // An empty plan may follow an interrupted run, whose moves are still to be waited for.
+      // Wait even if the plan is empty, because the moves of an interrupted run may still be in progress.
       if (execute && given.wait === true) await moving.waitForMoves()
       if (plan.partitions === 0) return
       if (!execute) moving.checkAuthorized(plan)

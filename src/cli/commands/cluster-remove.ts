@@ -86,7 +86,7 @@ export function remove(world: () => AdminWorld): Command {
 
 const subjectOf = (node: number, { machine }: RemoveGiven): string => `${machine === true ? 'machine' : 'node'} ${node}`
 
-/** The machine of a further shard, which keeps serving without it. */
+/** If the node is a shard other than the first, returns its machine, which keeps serving without it. */
 function remainingMachine({ nodes }: ClusterStatus, node: number): string | undefined {
   const machine = nodes.find(({ nodeId }) => nodeId === node)?.machine
   return machine === String(node) ? undefined : machine
@@ -104,13 +104,13 @@ interface Run {
   readonly client: AdminClient
   readonly moving: Moving
   readonly given: RemoveGiven
-  /** From before the removal. */
+  /** The cluster's status before the removal. */
   readonly status: ClusterStatus
 }
 
 /** Each request waits for the removal, so that a node can report its own removal before it stops serving. */
 const REQUEST_WAIT_MS = 1_000
-/** A node that takes over the requests may not have heard of the removal yet. */
+/** Polls that must show the node as a member before the removal counts as cancelled: a fallback node may have stale metadata. */
 const CANCELLED_AFTER_POLLS = 5
 
 async function carryOut(run: Run, found: RemovalReport): Promise<RemovalReport['state']> {

@@ -1,4 +1,4 @@
-// `chronik cluster upgrade`: the last step of an upgrade, after which there is no way back.
+// `chronik cluster upgrade`: finalizes a rolling upgrade, after which nodes cannot be downgraded.
 
 import { Command } from 'commander'
 import type { UpgradeDone } from '../../admin/cluster-admin.ts'

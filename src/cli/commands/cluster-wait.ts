@@ -1,4 +1,4 @@
-// `chronik cluster wait`: ends when nothing is missing, so that a script restarts the next node only then.
+// `chronik cluster wait`: waits until the cluster is healthy, so that a rolling restart script can move on to the next node.
 
 import { Command } from 'commander'
 import type { ClusterStatus, PartitionRow } from '../../admin/cluster-status.ts'
@@ -62,7 +62,7 @@ async function waitUntilWhole(
   throw new Failure(`${missing}. ${await aboutLeaderless(client, acceptLossCommand)}`)
 }
 
-/** Why nobody answers, where that is so: the nodes may be starting. */
+/** Returns the status, or the error message if no node responds, since the nodes may still be starting. */
 async function lookAt(client: AdminClient): Promise<ClusterStatus | string> {
   try {
     return await client.status({ once: true })
@@ -72,7 +72,7 @@ async function lookAt(client: AdminClient): Promise<ClusterStatus | string> {
   }
 }
 
-/** Which partitions, and whether waiting longer can help. */
+/** Describes which partitions have no leader, and whether waiting longer can help. */
 async function aboutLeaderless(client: AdminClient, acceptLossCommand: string): Promise<string> {
   const leaderless: PartitionRow[] = []
   for await (const row of client.partitions(undefined)) if (row.leader === null) leaderless.push(row)
@@ -86,7 +86,7 @@ async function aboutLeaderless(client: AdminClient, acceptLossCommand: string): 
   )
 }
 
-/** In words; empty where nothing is. */
+/** Describes what is unhealthy in the cluster. Returns an empty string if it is healthy. */
 function missingIn({ nodes, controller, partitions }: ClusterStatus): string {
   const down = nodes.filter(({ up }) => !up).map(({ nodeId }) => nodeId)
   return [

@@ -1,5 +1,5 @@
-// The commands that look at a cluster and move its leaderships: what they print and say, how they exit, and which node
-// they ask.
+// Tests the commands that inspect a cluster and move partition leadership: their output, their exit codes, and which node they send
+// requests to.
 
 import assert from 'node:assert/strict'
 import { beforeEach, describe, test } from 'node:test'
@@ -20,9 +20,9 @@ import { ALLOWS_ALL } from '../../security/authorizer.ts'
 import { runOneCommand } from '../testing/run-one.ts'
 import { command } from './cluster.ts'
 
-/** By address; whoever is not in it refuses connections. */
+/** The fake nodes by address. Any other address refuses connections. */
 const nodes = new Map<string, FakeCluster | NetError | 'starting' | 'a web server'>()
-/** Those of version 0.1. */
+/** The nodes that run version 0.1. */
 const older = new Set<FakeCluster>()
 const asked: string[] = []
 let one: FakeCluster
@@ -49,7 +49,7 @@ const losses: LossAdmin = {
   },
 }
 
-/** What the nodes ask for. */
+/** The bearer token that the nodes require. */
 let token: string | undefined
 
 const callHttp: CallHttp = async (address, { method, path, body, headers }) => {
@@ -70,7 +70,7 @@ const callHttp: CallHttp = async (address, { method, path, body, headers }) => {
     guard: { access: 'loopback', names: new Set() },
     callers: callersWith({ token }),
     metrics: () => assert.fail('not asked for'),
-    // Who changed what.
+    // The node logs which caller changed what.
     log: createLogger({ level: 'warn', write: assert.fail }),
   })
   const [name = '', query = ''] = path.split('?')
@@ -83,7 +83,7 @@ const callHttp: CallHttp = async (address, { method, path, body, headers }) => {
     remoteHost: '127.0.0.1',
   })
   assert.ok(!(response.body instanceof Uint8Array))
-  // A long answer comes in pieces.
+  // A long response arrives in chunks.
   let text = ''
   for await (const piece of response.body) text += piece
   return { status: response.status, body: text }
@@ -120,7 +120,7 @@ async function run(line: string, environment: Record<string, string> = {}): Prom
 }
 
 describe('upgrade', () => {
-  test('says what it does, or could do, or why it can not', async () => {
+  test('reports the upgrade, the result of a dry run, or why the upgrade is refused', async () => {
     const could = await run('upgrade --dry-run')
     assert.match(could.said, /every node supports feature level 2; the active level is 1/)
     const done = await run('upgrade --json')
@@ -132,7 +132,7 @@ describe('upgrade', () => {
     assert.deepEqual([code, said], [1, 'chronik: node 3 is missing\n'])
   })
 
-  test('asks another node where one runs version 0.1, which can not do it', async () => {
+  test('tries another node if one runs version 0.1, which does not support the request', async () => {
     older.add(one)
     const done = await run('upgrade --json --http 127.0.0.1:6092,127.0.0.1:6093')
     assert.deepEqual(JSON.parse(done.out), { before: 1, level: 2 })
@@ -169,7 +169,7 @@ node  state    leads  replicas  rack  kafka           raft            http      
     )
   })
 
-  test('whether nodes encrypt what they send each other', async () => {
+  test('shows whether traffic between nodes uses TLS', async () => {
     for (const [two, three, said] of [
       [true, true, 'between nodes'],
       [false, true, 'not with node 2'],
@@ -181,7 +181,7 @@ node  state    leads  replicas  rack  kafka           raft            http      
     }
   })
 
-  test('with partitions, of all topics or of one', async () => {
+  test('lists the partitions of all topics or of one', async () => {
     one.addTopic('b', {}).addTopic('a', { leader: null, highWatermark: null, isr: [2] })
     const all = (await run('status --partitions')).out
     assert.match(all, /a +0 +none +1 +1,2,3 +2 +- +12\nb +0 +1 +1 +1,2,3 +1,2,3 +10 +12\n$/)
@@ -190,7 +190,7 @@ node  state    leads  replicas  rack  kafka           raft            http      
     assert.deepEqual([none.code, none.said], [1, 'chronik: there is no topic c\n'])
   })
 
-  test('as JSON, every page of it', async () => {
+  test('as JSON, including all pages', async () => {
     one.addTopic('a', ...Array.from({ length: 1201 }, () => ({})))
     const { out } = await run('status --partitions --json')
     const { page, partitions } = JSON.parse(out) as {
@@ -206,8 +206,8 @@ node  state    leads  replicas  rack  kafka           raft            http      
   })
 })
 
-describe('which node is asked', () => {
-  test('the next where one is down, starting, or does not answer', async () => {
+describe('node selection', () => {
+  test('tries the next node if one is down, starting or not responding', async () => {
     for (const state of [new NetError('ETIMEDOUT', 'no answer'), 'starting' as const]) {
       nodes.set('127.0.0.1:6092', state)
       assert.equal((await run('status')).code, 0)
@@ -217,7 +217,7 @@ describe('which node is asked', () => {
     assert.deepEqual(asked.slice(-2), ['127.0.0.1:6092', '127.0.0.1:6093'])
   })
 
-  test('the one that an answer names', async () => {
+  test('follows a redirect to the node that the response names', async () => {
     one.addTopic('a', {})
     two.addTopic('a', {})
     one.failure = { code: 'NOT_LEADER', message: 'node 2 leads', nodeId: 2 }
@@ -226,7 +226,7 @@ describe('which node is asked', () => {
     assert.deepEqual([one.asked, two.asked], [['transfer a-0 to 3'], ['transfer a-0 to 3']])
   })
 
-  test('two that send to each other are asked once each', async () => {
+  test('two nodes that redirect to each other are each tried once', async () => {
     one.failure = { code: 'NOT_LEADER', message: 'node 2 leads', nodeId: 2 }
     two.failure = { code: 'NOT_LEADER', message: 'node 1 leads', nodeId: 1 }
     const { code, said } = await run('drain 1 --http 127.0.0.1:6092')
@@ -235,7 +235,7 @@ describe('which node is asked', () => {
     assert.deepEqual([one.asked, two.asked], [['drain 1'], ['drain 1']])
   })
 
-  test('those of the flag before those of the environment', async () => {
+  test('addresses from the flag take precedence over the environment', async () => {
     nodes.set('[::1]:1', one)
     await run('status --http [::1]:1', { CHRONIK_CLUSTER_HTTP: 'b:2' })
     assert.deepEqual(asked, ['[::1]:1'])
@@ -244,7 +244,7 @@ describe('which node is asked', () => {
     assert.match(wrong.said, /CHRONIK_CLUSTER_HTTP: b has no port/)
   })
 
-  test('where nothing answers, it says what to do', async () => {
+  test('says what to do if no node responds', async () => {
     nodes.clear()
     const { code, said } = await run('status')
     assert.equal(code, 1)
@@ -257,20 +257,20 @@ describe('which node is asked', () => {
 })
 
 describe('changes', () => {
-  test('a leadership is handed over', async () => {
+  test('leadership is transferred', async () => {
     one.addTopic('a', {})
     assert.equal((await run('transfer-leader a 0')).said, 'node 2 leads a-0 in epoch 2')
     const json = await run('transfer-leader a 0 --to 3 --json')
     assert.deepEqual([json.out, json.said], ['{"leader":3,"leaderEpoch":3}\n', ''])
   })
 
-  test('a refusal is said once, and nobody else is asked', async () => {
+  test('a refusal is printed once, and no other node is tried', async () => {
     one.failure = { code: 'TARGET_UNFIT', message: 'node 3 is down' }
     const { code, said } = await run('transfer-leader a 0 --to 3')
     assert.deepEqual([code, said, two.asked], [1, 'chronik: node 3 is down\n', []])
   })
 
-  test('a node is drained until it leads nothing, and leads again', async () => {
+  test('a node is drained until it leads no partition, and can lead again afterwards', async () => {
     one.addTopic('a', {}, {})
     assert.equal((await run('drain 1')).said, 'node 1 is drained')
     assert.match((await run('drain 1 --undo')).said, /node 1 may lead again/)
@@ -286,7 +286,7 @@ describe('changes', () => {
     assert.deepEqual(JSON.parse(json.out), { node: 1, draining: true, leaderships: 1 })
   })
 
-  test('draining ends where only partitions stay that have no other replica, and names them', async () => {
+  test('draining ends when only single-replica partitions remain, and names them', async () => {
     one.addTopic('a', {}, ...Array.from({ length: 7 }, () => ({ replicas: [1], isr: [1] })))
     const { code, said } = await run('drain 1')
     assert.equal(code, 0)
@@ -295,7 +295,7 @@ describe('changes', () => {
     assert.deepEqual(JSON.parse(json.out), { node: 1, draining: true, leaderships: 7 })
   })
 
-  test('wrong arguments end with 2', async () => {
+  test('invalid arguments exit with code 2', async () => {
     for (const line of ['drain one', 'drain', 'transfer-leader a', 'transfer-leader a x', 'statsu']) {
       assert.equal((await run(line)).code, 2, line)
     }
@@ -304,13 +304,13 @@ describe('changes', () => {
 })
 
 describe('wait', () => {
-  test('ends at once where nothing is missing', async () => {
+  test('returns at once if the cluster is healthy', async () => {
     one.addTopic('a', {}, {})
     const { code, said } = await run('wait')
     assert.deepEqual([code, said], [0, '3 nodes up, 2 partitions in sync'])
   })
 
-  test('ends when the last thing has come, nodes that start too', async () => {
+  test('returns once the last problem is resolved, and tolerates nodes that are starting', async () => {
     nodes.clear()
     one.addTopic('a', { isr: [1, 2] })
     const waiting = run('wait --wait-seconds 20')
@@ -320,7 +320,7 @@ describe('wait', () => {
     assert.ok(asked.length > 6, 'it has asked again')
   })
 
-  test('says what is missing when it takes too long', async () => {
+  test('reports what is missing on timeout', async () => {
     one.addTopic('a', { isr: [1] }, { leader: null, isr: [] })
     one.nodes[1] = { ...one.nodes[1]!, up: false }
     const late = await run('wait --wait-seconds 0.01')
@@ -338,14 +338,14 @@ describe('wait', () => {
     assert.match((await run('wait --wait-seconds 0.01')).said, /no HTTP server responds/)
   })
 
-  test('does not wait where the nodes refuse', async () => {
+  test('does not wait if the nodes reject the request', async () => {
     token = 'x'
     assert.match((await run('wait')).said, /requires authentication/)
     token = undefined
   })
 })
 
-test('a token is read from its file and sent; without it, one is told where to give it', async () => {
+test('the token is read from its file and sent; without one, the error says how to pass it', async () => {
   token = '/here/t-is-the-token'
   const refused = await run('status')
   assert.equal(refused.code, 1)
@@ -376,7 +376,7 @@ describe('accept-loss', () => {
     }
   })
 
-  test('shows what is left, and changes nothing', async () => {
+  test('shows the surviving data and changes nothing', async () => {
     const { code, out } = await run('accept-loss')
     assert.equal(code, 0)
     assert.equal(
@@ -400,7 +400,7 @@ Nothing has been changed. To continue with the remaining data, add --yes; the re
     assert.equal(accepted.length, 0)
   })
 
-  test('with --yes goes on with it, and fails where something is left to do first', async () => {
+  test('--yes accepts the loss, and fails for partitions that need another step first', async () => {
     const { code, said } = await run('accept-loss --yes')
     assert.equal(code, 1)
     assert.match(
@@ -417,7 +417,7 @@ Nothing has been changed. To continue with the remaining data, add --yes; the re
     assert.doesNotMatch(out, /__transaction_state/)
   })
 
-  test('new disks come first', async () => {
+  test('new disks are accepted before partitions', async () => {
     lost = { ...lost, newDisks: [2, 3] }
     const { out } = await run('accept-loss')
     assert.match(out, /^The new disks of these nodes cannot join.* data: 2, 3\.\n.* permanently.*\n\nThese/)
@@ -428,7 +428,7 @@ Nothing has been changed. To continue with the remaining data, add --yes; the re
     assert.match(said, /disk of node 2 replaces .*\n.*node 3 replaces .*\n.* data: a-0/)
   })
 
-  test('of one topic or partition only', async () => {
+  test('can be limited to one topic or partition', async () => {
     const { code, out } = await run('accept-loss a 0 --yes --json')
     const done = { newDisks: [], partitions: [{ topic: 'a', partition: 0, epoch: 1_000_000 }] }
     assert.deepEqual([code, JSON.parse(out)], [0, { ...done, refused: [] }])

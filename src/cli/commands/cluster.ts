@@ -1,4 +1,4 @@
-// `chronik cluster`: looks at a cluster, moves its leaderships and partitions, and removes nodes, over HTTP.
+// `chronik cluster`: inspects a cluster, moves partitions and their leadership, and removes nodes, over the HTTP API.
 
 import { Command } from 'commander'
 import type { PartitionRow } from '../../admin/cluster-status.ts'
@@ -83,7 +83,7 @@ function transferLeader(world: World): Command {
       const partition = wholeNumber(partitionText, '<partition>')
       const to = given.to === undefined ? {} : { to: wholeNumber(given.to, '--to') }
       const client = await AdminClient.open(here, given)
-      // Without --to, a second transfer would move the leadership on.
+      // Without --to the request is not idempotent: a retry would transfer leadership again.
       const isRepeatable = given.to !== undefined
       const request = { topic, partition, ...to }
       const done = await client.change('transfer-leader', request, { isRepeatable })

@@ -1,4 +1,4 @@
-// `chronik completion`: what makes shells complete our command lines.
+// `chronik completion`: prints shell completion scripts, and computes the completions that they request.
 
 import { Argument, Command } from 'commander'
 import { listAllGroups } from '../../client/admin/groups.ts'
@@ -19,10 +19,10 @@ Completes commands and options, and the names of topics and groups, which it fet
   zsh    echo 'source <(chronik completion zsh)' >> ~/.zshrc     (below compinit)
   fish   chronik completion fish > ~/.config/fish/completions/chronik.fish`
 
-/** Whoever presses a key does not wait longer. */
+/** Kept short because the user is waiting after pressing Tab. */
 const TIMEOUT_S = '1'
 
-/** `commands` are those that are completed. */
+/** `commands` lists the commands that can be completed. */
 export function command(commands: readonly CommandEntry[], world: () => DataWorld = realDataWorld): Command {
   return new Command('completion')
     .description('Prints a shell completion script.')
@@ -62,7 +62,7 @@ function namesFrom(world: DataWorld): NamesOf {
           : (await listTopics(cluster)).filter(({ internal }) => !internal).map(({ name }) => name),
       )
     } catch (error) {
-      // Without a cluster there are no names; nobody wants to read why in the middle of a line.
+      // If the cluster is unreachable, offer no names: an error message would garble the line being typed.
       if (error instanceof Failure) return []
       throw error
     }

@@ -1,4 +1,4 @@
-// The filters and formats of `consume` and `produce` do what was meant, or say what they could not do.
+// Tests that the filters and formats of `consume` and `produce` work as intended, or report what they could not apply.
 
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
@@ -57,7 +57,7 @@ test('keys and values of the standard serializers are written, filtered, printed
   assert.match(text.said, /warning: sending keys as plain text.*--key-format int64/)
 })
 
-test('a key condition with a missing or wrong format says what to add, and which records passed untested', async () => {
+test('a key condition with a missing or wrong format suggests a fix and reports the records that were not tested', async () => {
   // As an int64, 20000000 begins like the schema id 1.
   await chronik.out('produce ids -k : --key-format int64', { input: '5:a\n20000000:b\n' })
   const missing = await chronik.run('consume ids -e --where-key .=5')
@@ -70,7 +70,7 @@ test('a key condition with a missing or wrong format says what to add, and which
   assert.match(wrong.said, /could not test 2 of 3 records: 2 whose key failed to decode \(these pass/)
 })
 
-test('a JSON record that contradicts itself or the options is not taken silently', async () => {
+test('a JSON record that contradicts itself or the options is not accepted silently', async () => {
   const both = await chronik.run('produce orders --json', { input: '{"key":"a","keyBase64":"Yg=="}' })
   assert.match(both.said, /give either "key" or "keyBase64"/)
   const moved = await chronik.run('produce orders --json -p 1', { input: '{"value":"a","partition":0}' })

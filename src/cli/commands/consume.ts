@@ -62,17 +62,17 @@ Examples:
 const POLL_MS = 200
 const COMMIT_MS = 1000
 
-/** Either kind of consumer, as far as printing goes. */
+/** What the print loop needs from a standalone consumer or a group consumer. */
 interface Source {
   poll(waitMs: number): Promise<ConsumedRecord[]>
-  /** What is assigned now, and the next offset of each where known; undefined while a group shares out anew. */
+  /** The current assignment, with each partition's next offset if known. Undefined during a rebalance. */
   assigned(): (TopicPartition & { readonly position: number | undefined })[] | undefined
-  /** Of what the last `poll` brought, everything below these offsets was printed. */
+  /** Reports that all records of the last `poll` below these offsets have been printed. */
   printed(next: ReadonlyMap<string, TopicPartition & { readonly offset: number }>): Promise<void>
   close(): Promise<void>
 }
 
-/** Commander would take the words after `--` for topics. */
+/** Passes the words after `--exec --` to the program, because Commander would parse them as topics. */
 class ConsumeCommand extends Command {
   override parseOptions(args: string[]): ParseOptionsResult {
     const dashes = args.indexOf('--')
@@ -85,7 +85,7 @@ class ConsumeCommand extends Command {
   }
 }
 
-/** In `--exec head -n 5`, either program could be meant, and Commander would take `-n 5` for `--max 5`. */
+/** Rejects options after `--exec`, which are ambiguous: Commander would parse `--exec head -n 5` as `--max 5`. */
 function refuseOptionsAfterExec(args: readonly string[]): void {
   const exec = args.findIndex((word) => word === '--exec' || word.startsWith('--exec='))
   const option = args.slice(exec + 1).find((word) => /^-./.test(word))
@@ -180,7 +180,7 @@ async function run(here: DataWorld, plan: Plan, given: ConsumeOptions): Promise<
   })
 }
 
-/** Where --until-end stops, by `keyOf`. Says so if an open transaction hides later records. */
+/** Returns the offsets at which --until-end stops, keyed by `keyOf`. Prints a note if an open transaction hides later records. */
 async function endsOf(
   world: DataWorld,
   cluster: Cluster,
@@ -220,7 +220,7 @@ async function consume(
   const off = world.onStop(() => {
     const nowMs = world.env.clock.monotonicMs()
     stoppedAtMs ??= nowMs
-    // A group that can't be reached is waited for; a second Ctrl-C gives up.
+    // Shutdown waits for an unreachable group coordinator, so a second Ctrl-C gives up.
     if (nowMs - stoppedAtMs >= REPEAT_MS) cluster.close()
   })
   try {
@@ -241,7 +241,7 @@ function namesOf(partitions: readonly TopicPartition[]): string {
   return topics.length <= 3 ? topics.join(', ') : plural(topics.length, 'topic')
 }
 
-/** Prints until told to stop, enough was printed, or the end is reached; resolves with how many records. */
+/** Prints records until it is stopped, reaches --max or reaches the end offsets. Returns the number of records printed. */
 async function print(
   world: DataWorld,
   source: Source,
@@ -296,12 +296,12 @@ function atEnd(source: Source, endOf: ReadonlyMap<string, number>): boolean {
   return leftOf(source, endOf)?.length === 0
 }
 
-/** The partitions that are not at their end. */
+/** Returns the assigned partitions that have not reached their end offset, or undefined during a rebalance. */
 function leftOf(source: Source, endOf: ReadonlyMap<string, number>) {
   return source.assigned()?.filter((partition) => (partition.position ?? -1) < (endOf.get(keyOf(partition)) ?? 0))
 }
 
-/** With --until-end there is something to come: where it does not, the topic is gone, or nobody leads it. */
+/** Fails an --until-end run that makes no progress within the timeout, as when the topic was deleted or has no leader. */
 class Patience {
   readonly #world: DataWorld
   readonly #plan: Plan
@@ -364,7 +364,7 @@ function inGroup(
   })
   const { clock } = world.env
   let nextCommitMs = clock.monotonicMs() + COMMIT_MS
-  /** Since partitions were shared out last: one that comes back may have been read on by others meanwhile. */
+  /** Offsets printed since the last rebalance. Older ones are dropped because another member may have advanced the partition. */
   const printed = new Map<string, TopicPartition & { readonly offset: number }>()
   let generation = consumer.generation
   const commit = (): Promise<void> => consumer.tryCommit([...printed.values()])

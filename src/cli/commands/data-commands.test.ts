@@ -1,5 +1,4 @@
-// The commands that talk to a cluster, end to end against a node in this process: what they print, what they say, how
-// they exit.
+// End-to-end tests of the commands that talk to a cluster, against an in-process node: output, messages and exit codes.
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
@@ -21,7 +20,7 @@ after(() => node.stop())
 
 const sorted = (text: string): string[] => text.trim().split('\n').toSorted()
 
-test('what produce sends, consume prints: values, keys, JSON, from anywhere', async () => {
+test('consume prints what produce sent: values, keys and JSON, from any start position', async () => {
   const created = await run('topic create orders --partitions 2')
   assert.deepEqual([created.code, created.said], [0, 'created orders with 2 partitions'])
   const sent = await run('produce orders -k : -H source=test', { input: ['a:1\nb:', '2\nc:3\nd:last line'] })
@@ -45,7 +44,7 @@ test('what produce sends, consume prints: values, keys, JSON, from anywhere', as
   assert.equal(sorted(rest.map(({ out }) => out).join('')).length, 2)
 })
 
-test('JSON lines copy a topic', async () => {
+test('a topic can be copied as JSON lines', async () => {
   await run('topic create source')
   const input = [
     '{"key": "k", "value": {"n": 1}, "timestamp": 1000}\n{"valueBase64": "/wA=", "headers": {"h": null}}\n',
@@ -56,7 +55,7 @@ test('JSON lines copy a topic', async () => {
   assert.equal((await run('consume copy --json -e')).out, out.replaceAll('"source"', '"copy"'))
 })
 
-test('every codec and ack goes', async () => {
+test('every codec and acks setting works', async () => {
   await run('topic create packed')
   const input = [Array.from({ length: 500 }, (_, i) => `line ${i}\n`).join('')]
   for (const codec of ['none', 'gzip', 'snappy', 'lz4', 'zstd']) {
@@ -69,7 +68,7 @@ test('every codec and ack goes', async () => {
   assert.equal(out, (input[0] ?? '').repeat(8))
 })
 
-test('consume stops at a count, on Ctrl-C, and when its reader goes away', async () => {
+test('consume stops at --max, on Ctrl-C, and when its output pipe closes', async () => {
   await run('topic create many')
   await run('produce many', { input: ['1\n2\n3\n4\n5\n'] })
   assert.equal((await run('consume many --max 2')).out, '1\n2\n')
@@ -96,7 +95,7 @@ test('topics: list, describe, alter, delete', async () => {
   assert.equal(/plain/.test((await run('topic list --json')).out), false)
 })
 
-test('a group goes on where it left off, and shows how far it came', async () => {
+test('a group resumes from its committed offsets, and describe shows its progress', async () => {
   await run('topic create shared -p 2')
   await run('produce shared -p 0', { input: ['1\n2\n3\n'] })
   await run('produce shared -p 1', { input: ['4\n5\n6\n'] })
@@ -116,7 +115,7 @@ test('a group goes on where it left off, and shows how far it came', async () =>
   assert.deepEqual([missing.code, /group list/.test(missing.said)], [1, true], missing.said)
 })
 
-test('a group is set back and forward, and only when told to', async () => {
+test("a group's offsets are reset backward and forward, but only with --execute", async () => {
   await run('topic create ledger -p 2')
   await run('produce ledger -p 0', { input: ['1\n2\n3\n4\n'] })
   await run('consume ledger --group auditors -n 4')
@@ -146,12 +145,12 @@ test('a group is set back and forward, and only when told to', async () => {
   assert.equal((await run('consume ledger --group auditors -n 4')).out, '1\n2\n3\n4\n')
   const all = await reset('--all-topics --to-earliest --json')
   assert.match(all.out, /"executed":false,"offsets":\[\{"topic":"ledger","partition":0,"from":4,"to":0/)
-  // Who has committed nothing yet may be told where to begin.
+  // A group without committed offsets can be given initial ones.
   assert.equal((await run('group reset-offsets fresh --topic ledger --to-latest --execute')).code, 0)
   assert.match((await run('group describe fresh')).out, /\nledger +0 +4 +4 +0\nledger +1 +0 +0 +0\n/)
 })
 
-test('a group with members is neither set nor deleted, and shows what it has not committed for', async () => {
+test('a group with members cannot be reset or deleted, and its partitions without commits are shown', async () => {
   await run('topic create busy -p 2')
   await run('produce busy -p 0', { input: ['1\n'] })
   const env = { clock: new NodeClock(), timers: new NodeTimers(), random: new NodeRandom(), network: new NodeNetwork() }
@@ -280,7 +279,7 @@ test('text from clients cannot control the terminal, but records stay exact', as
   }
 })
 
-test('an error code of the protocol comes with its cause', async () => {
+test('a Kafka error code is printed with its cause', async () => {
   await run('topic create compacted -c cleanup.policy=compact')
   await run('produce compacted -k :', { input: ['k:v\n'] })
   assert.match((await run('topic trim compacted --before end -y')).said, /POLICY_VIOLATION: The topic is compacted/)
@@ -288,7 +287,7 @@ test('an error code of the protocol comes with its cause', async () => {
   assert.match(invalid.said, /INVALID_TOPIC_EXCEPTION: The topic name is not valid/)
 })
 
-test('every command explains itself', async () => {
+test('every command has help text', async () => {
   for (const args of [
     'produce',
     'consume',
@@ -305,7 +304,7 @@ test('every command explains itself', async () => {
     const original = process.stdout.write.bind(process.stdout)
     let help = ''
     process.stdout.write = (chunk: string | Uint8Array) => {
-      // The test runner writes there too, in bytes.
+      // The test runner also writes to this stream, but in bytes rather than strings.
       if (typeof chunk !== 'string') return original(chunk)
       help += chunk
       return true
@@ -316,7 +315,7 @@ test('every command explains itself', async () => {
   }
 })
 
-test('bench writes, reads everything back, says how fast that was, and leaves nothing behind', async () => {
+test('bench produces, reads everything back, reports the throughput, and deletes its topic', async () => {
   const steady = await run('bench --seconds 0.5 --rate 200 --partitions 2 --record-bytes 50')
   assert.equal(steady.code, 0, steady.said)
   assert.match(steady.out, /^written {2}100 records, \d+ records\/s, [\d.]+ \w+\/s\n/)

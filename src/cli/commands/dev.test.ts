@@ -1,5 +1,5 @@
-// A development cluster of three processes that stand for nodes: started, looked at, broken and mended by the commands,
-// and stopped with nothing left behind.
+// Tests a development cluster of three fake node processes: the commands start, inspect, kill and restart them, and stopping the
+// cluster leaves no process behind.
 
 import assert from 'node:assert/strict'
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -25,7 +25,7 @@ import { command } from './dev.ts'
 
 const folder = temporaryFolder('dev')
 
-/** Answers /readyz on the port after --http and ends with its input. What it does otherwise, files beside its data say. */
+/** A fake node that serves /readyz on the --http port and exits when stdin closes. Files next to its data control other behavior. */
 const fakeNode = `
 import { existsSync, mkdirSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -107,7 +107,7 @@ async function nodes(): Promise<readonly DevNodeReport[]> {
 
 const states = async () => (await nodes()).map(({ state }) => state)
 
-/** Runs a cluster for as long as `body` takes, stops it, and sees that no process is left. */
+/** Runs a cluster while `body` runs, then stops it and checks that no process is left. */
 async function withCluster(args: readonly string[], body: (world: FakeWorld) => Promise<void>): Promise<FakeWorld> {
   const world = new FakeWorld()
   const ended = run(world, '--data-dir', directory, ...PORTS, ...args)
@@ -124,7 +124,7 @@ async function withCluster(args: readonly string[], body: (world: FakeWorld) => 
   world.signal('SIGINT')
   const { code, said } = await ended
   assert.equal(code, 0, said)
-  // Whoever has not stopped after 1.5 s is killed.
+  // A node that has not stopped after 1.5 s is killed.
   assert.ok(performance.now() - startedMs < 2500, 'stopping took too long')
   for (const pid of pids) assert.ok(await isGone(pid), `process ${pid} is left`)
   return world
@@ -169,7 +169,7 @@ describe('a cluster of three', { timeout: 60_000 }, () => {
     })
   })
 
-  test('a crash is mended after a second', async () => {
+  test('a crashed node is restarted after a second', async () => {
     const world = await withCluster([], async ({ said }) => {
       const [first] = await nodes()
       process.kill(first?.pid ?? assert.fail('no pid'), 'SIGKILL')
@@ -181,7 +181,7 @@ describe('a cluster of three', { timeout: 60_000 }, () => {
     assert.equal(world.said.length, 3)
   })
 
-  test('paused nodes answer nothing, and go on; a paused one is stopped as well', async () => {
+  test('paused nodes do not respond until resumed; stopping the cluster also stops a paused node', async () => {
     await withCluster(['--no-restart'], async () => {
       await tell('pause', '2')
       const [, second] = await nodes()
@@ -193,12 +193,12 @@ describe('a cluster of three', { timeout: 60_000 }, () => {
     })
   })
 
-  test('the one that runs here is found without --data-dir', async () => {
+  test('the cluster running in the working directory is found without --data-dir', async () => {
     const here = (...args: readonly string[]) => run(new FakeWorld(), ...args)
     directory = join(folder, 'data')
     await withCluster(['--nodes', '1'], async ({ printed }) => {
       assert.match(printed[0] ?? '', /chronik dev kill 1 +#/)
-      // Of a supervisor that was killed, only its note is left.
+      // A killed supervisor leaves only its note file behind.
       const other = join(folder, 'chronik-dev')
       mkdirSync(other)
       const note = { version: 1, nodes: 1, control: { pid: 1, port: base + 8, token: 'x' } }
@@ -212,7 +212,7 @@ describe('a cluster of three', { timeout: 60_000 }, () => {
     })
   })
 
-  test('a node that ignores SIGTERM does not hold up the end', async () => {
+  test('a node that ignores SIGTERM does not block shutdown', async () => {
     await withCluster([], async () => {
       writeFileSync(join(directory, 'node-2.stubborn'), '')
       await tell('restart', '2')
@@ -220,7 +220,7 @@ describe('a cluster of three', { timeout: 60_000 }, () => {
     })
   })
 
-  test('a second signal ends it at once', async () => {
+  test('a second signal exits at once', async () => {
     const world = new FakeWorld()
     const ended = run(world, '--data-dir', directory, ...PORTS, '--nodes', '1')
     await eventually(() => world.printed.length > 0)
@@ -238,7 +238,7 @@ describe('a cluster of three', { timeout: 60_000 }, () => {
     await ended
   })
 
-  test('what it waits for does not keep it from being stopped', async () => {
+  test('the cluster can be stopped while it is waiting', async () => {
     const world = new FakeWorld()
     const ended = run(world, '--data-dir', directory, ...PORTS, '--nodes', '1')
     await eventually(() => existsSync(join(directory, 'dev.json')))
@@ -271,7 +271,7 @@ describe('refusals', { timeout: 60_000 }, () => {
     assert.match(none.said, /runs in chronik-dev or data; "chronik dev" starts one, or select another/)
   })
 
-  test('a directory that can’t be is named', async () => {
+  test('an invalid data directory is named in the error', async () => {
     writeFileSync(directory, '')
     const file = await run(new FakeWorld(), '--data-dir', directory)
     assert.match(file.said, /cluster-\d+ is a file; give a directory with --data-dir/)
@@ -280,7 +280,7 @@ describe('refusals', { timeout: 60_000 }, () => {
     assert.match(below.said, /is a file where a directory is needed; give another directory/)
   })
 
-  test('a port in use is named with whose it would be and what to do', async () => {
+  test('a port in use is reported with the node that needs it and what to do', async () => {
     const other = createServer().listen(base + 5, '127.0.0.1')
     const { code, said } = await run(new FakeWorld(), '--data-dir', directory, ...PORTS)
     other.close()
@@ -290,14 +290,14 @@ describe('refusals', { timeout: 60_000 }, () => {
     assert.equal(existsSync(join(directory, 'node-1.log')), false)
   })
 
-  test('nodes that say they are asked for wrongly are not tried again', async () => {
+  test('nodes that exit with a usage error are not restarted', async () => {
     await withCluster(['--nodes', '1'], async () => undefined)
     writeFileSync(join(directory, 'node-1.refuses'), '')
     const { code, said } = await run(new FakeWorld(), '--data-dir', directory, ...PORTS)
     assert.deepEqual([code, said], [2, 'chronik: peers: wrong\n'])
   })
 
-  test('the number of nodes is kept; --reset begins anew', async () => {
+  test('the node count is kept across runs, and --reset starts from scratch', async () => {
     await withCluster(['--nodes', '1'], async () => undefined)
     const { code, said } = await run(new FakeWorld(), '--data-dir', directory, '--nodes', '3')
     assert.equal(code, 2)

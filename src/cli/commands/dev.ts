@@ -1,4 +1,4 @@
-// `chronik dev`: a whole cluster on this machine, one process per node, to work with and to break.
+// `chronik dev`: runs a local cluster, one process per node, for development and failure testing.
 
 import { Command } from 'commander'
 import { shellWord } from '../terminal/shell-words.ts'
@@ -107,11 +107,11 @@ async function runCluster(given: Given, world: DevWorld): Promise<void> {
       raftPort: wholeNumber(given.raftPort, '--raft-port', 1),
       httpPort: wholeNumber(given.httpPort, '--http-port', 1),
     })
-  // What can't be is refused before anything is deleted.
+  // Validate the layout before --reset deletes anything.
   layout(asked ?? NODES_DEFAULT)
   if (given.reset === true) await directory.reset({ ...world, sure: given.yes === true })
   const nodes = layout(await directory.nodeCount(asked, NODES_DEFAULT))
-  // A cluster that was secured once stays so.
+  // A cluster that was once started with --secure stays secured.
   const secure = given.secure === true || (await directory.isSecured())
   const { restart, set: sets = [] } = given
   await runDev(world, env, directory, { nodes, restart, sets, secure })
@@ -192,7 +192,7 @@ function actionCommand(action: DevAction, world: World): Command {
     })
 }
 
-/** Options may stand before the command, too: `chronik dev --data-dir x status`. */
+/** Sends a request to the running supervisor. Options may precede the subcommand: `chronik dev --data-dir x status`. */
 async function control(world: DevWorld, self: Command, request: ControlRequest) {
   const { dataDir, dir } = self.optsWithGlobals<ControlGiven>()
   const given = dataDir ?? dir
@@ -214,7 +214,10 @@ async function control(world: DevWorld, self: Command, request: ControlRequest) 
   throw new Failure(`no development cluster runs in ${shown}; "${world.selfText} dev${flag}" starts one${where}`)
 }
 
-/** A supervisor that was killed has left its note; where there is one alone, whoever asks it finds out. */
+/**
+ * Returns the directories that have a running supervisor. A killed supervisor leaves a stale note, so several notes are probed here.
+ * A single note is not, because the caller's own request reveals whether it is stale.
+ */
 async function runningIn(
   world: DevWorld,
   directories: readonly DevDirectory[],

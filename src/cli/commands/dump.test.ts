@@ -1,4 +1,4 @@
-// The dump of a real data directory, by file, by folder and as a whole.
+// Tests `chronik dump` on a real data directory: single files, subdirectories and the whole directory.
 
 import assert from 'node:assert/strict'
 import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
@@ -41,11 +41,11 @@ before(async () => {
   await store.close()
 })
 
-test('what users log in by is not shown', async () => {
+test("users' credentials are hidden", async () => {
   const dataDir = join(folder, 'users')
   const firstUser = { name: 'alice', password: 'secret' }
   await (await Chronik.start({ dataDir, firstUser })).stop()
-  // Nor can others who use the machine look for it.
+  // Other users of the machine cannot read the files either.
   assert.equal(statSync(dataDir).mode & 0o777, 0o700)
   const logs = join(dataDir, 'logs')
   const [name = ''] = readdirSync(logs)
@@ -63,7 +63,7 @@ test('what users log in by is not shown', async () => {
 })
 
 describe('dump', () => {
-  test('of a partition’s folder: batches and index entries', async () => {
+  test('prints the batches and index entries of a partition directory', async () => {
     const [name = ''] = readdirSync(join(data, 'logs'))
     const text = await dump(`data/logs/${name}`)
     assert.match(text, /offsets 0\.\.0 .*records 1 .* ok\n/)
@@ -71,7 +71,7 @@ describe('dump', () => {
     assert.match(text, /0\.log\n[^]*0\.timeindex\n/)
   })
 
-  test('of records: JSON lines', async () => {
+  test('prints records as JSON lines', async () => {
     const [name = ''] = readdirSync(join(data, 'logs'))
     const text = await dump('--records', join(data, 'logs', name, '00000000000000000000.log'))
     const lines = text.trimEnd().split('\n')
@@ -83,7 +83,7 @@ describe('dump', () => {
     )
   })
 
-  test('of a data directory: checkpoint and journal', async () => {
+  test('prints the checkpoint and journal of a data directory', async () => {
     const text = await dump(`${data}/`)
     assert.match(text, /checkpoint\n.*next LSN \d+/)
     assert.match(text, /log t-0 .*offsets 0\.\.2\n/)
@@ -91,7 +91,7 @@ describe('dump', () => {
     assert.match(text, /create log \d+ {2}t-0 in greetings-3/)
   })
 
-  test('damage is said', async () => {
+  test('reports corruption', async () => {
     const [name = ''] = readdirSync(join(data, 'logs'))
     const bytes = readFileSync(join(data, 'logs', name, '00000000000000000000.log'))
     bytes[bytes.length - 1]! ^= 1
@@ -103,7 +103,7 @@ describe('dump', () => {
     await assert.rejects(dump('checkpoint'), Failure)
   })
 
-  test('what can’t be dumped is refused', async () => {
+  test('rejects paths that it cannot dump', async () => {
     await assert.rejects(dump('missing'), /missing does not exist/)
     await assert.rejects(dump(join(data, 'logs')), /holds no segment/)
     await assert.rejects(dump(join(data, 'chronik.json')), /unrecognized file name/)

@@ -1,5 +1,5 @@
-// `chronik dump`: what a node's files hold, in words. It only reads, so it may run beside the node, which may then be a
-// little ahead of what is printed.
+// `chronik dump`: prints a node's data files in readable form. It only reads, so it is safe while the node runs, although the output
+// may then lag slightly behind the node.
 
 import { Command } from 'commander'
 import { METADATA_TOPIC } from '../../controller/metadata/metadata-image.ts'
@@ -24,14 +24,14 @@ import { Failure } from '../../base/failure.ts'
 import { realDataWorld } from '../real-data-world.ts'
 import { jsonFromRecord } from '../record-text.ts'
 
-/** The world of the command; tests bring their own. */
+/** The command's I/O dependencies, which tests replace. */
 export interface DumpWorld {
   readonly disk: Disk
   readonly workingDirectory: string
   readonly output: Output
 }
 
-/** Lines are written together, for speed. */
+/** Output is written in chunks of this size, for speed. */
 const CHUNK_CHARACTERS = 64 * 1024
 
 const helpEnd = `
@@ -81,7 +81,7 @@ async function dump(path: string, job: Job): Promise<void> {
   }
 }
 
-/** The file itself, or what a folder holds that can be dumped. */
+/** Returns the file itself, or the supported files in a directory. */
 async function filesAt(path: string, disk: Disk): Promise<string[]> {
   const found = await disk.stat(path)
   if (found === undefined) throw new Failure(`${path} does not exist`)
@@ -129,7 +129,7 @@ function linesOf(path: string, bytes: Uint8Array, records: boolean): Iterable<st
   }
 }
 
-/** Instead of what users log in by. */
+/** Printed in place of users' credentials. */
 const HIDDEN = new TextEncoder().encode('hidden')
 
 function* recordLines(path: string, bytes: Uint8Array): Generator<string> {

@@ -61,7 +61,7 @@ export function describeGroupCommand(world: () => DataWorld): Command {
         }
         if (group.type === 'share') {
           const rows = await queueRows(cluster, group)
-          // A partition has any number of members, so they get a table of their own.
+          // In a share group a partition can have any number of members, so members get their own table.
           return show(rows, () => [queue(rows), ...(group.members.length > 0 ? [members(group)] : [])])
         }
         const progress = await groupProgress(cluster, group)
@@ -105,7 +105,7 @@ function offsets(group: DescribedGroup, progress: readonly GroupProgress[]): str
   return textTable(['topic', 'partition', 'committed', 'end', 'lag', 'member', 'host'], rows)
 }
 
-/** One line, or none if every partition has an offset. */
+/** Returns a one-line note about partitions without a committed offset, or no line if there are none. */
 function uncommittedNote({ type }: DescribedGroup, progress: readonly Pick<GroupProgress, 'retained'>[]): string[] {
   const counts = progress.flatMap(({ retained }) => (retained === undefined ? [] : [retained]))
   if (counts.length === 0) return []

@@ -1,4 +1,5 @@
-// The lag metrics leave out markers, and a share group's deleted records, also where the coordinator has no replica of the partition.
+// Tests that the lag metrics exclude transaction markers and, for share groups, deleted records, even if the coordinator has no
+// replica of the partition.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -15,7 +16,7 @@ test('a group that has read everything has no lag, whichever node holds the part
     await cluster.settle(Promise.all(all.map((metrics) => metrics.refresh())))
     return all.reduce((sum, one) => sum + one.sum('chronik_group_lag_records', { topic }), 0)
   }
-  // One of the two is not on the coordinator.
+  // One of the two partitions is not on the coordinator's node.
   for (const id of [1, 2]) {
     const topic = `on-${id}`
     await cluster.create(topic, { assignments: [[id]] })
@@ -28,7 +29,7 @@ test('a group that has read everything has no lag, whichever node holds the part
   }
 })
 
-test('deleted records are not the lag of an idle share group, whichever node holds the partition', async () => {
+test('deleted records do not count as lag of an idle share group, whichever node holds the partition', async () => {
   const config = {
     'transaction.state.log.num.partitions': '1',
     'share.coordinator.state.topic.num.partitions': '1',

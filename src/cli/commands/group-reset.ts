@@ -1,5 +1,4 @@
-// `chronik group reset-offsets`: sets a group that has stopped back or forward. As with Kafka's tool it only shows what it would do
-// until it is told to do it.
+// `chronik group reset-offsets`: resets the offsets of an inactive group. Like Kafka's tool, it is a dry run without --execute.
 
 import { Command } from 'commander'
 import { byPlace, describeGroup, existingOf } from '../../client/admin/groups.ts'
@@ -124,11 +123,11 @@ function shiftOf(text: string): number {
 
 interface Wanted {
   readonly name: string
-  /** Undefined: all. */
+  /** Undefined means all partitions. */
   readonly partitions: readonly number[] | undefined
 }
 
-/** Undefined: those that the group has committed offsets of. */
+/** Returns undefined for --all-topics, which means all topics for which the group has committed offsets. */
 function topicsOf({ topic = [], allTopics }: Given): readonly Wanted[] | undefined {
   if ((allTopics === true) === topic.length > 0) {
     throw usage('give either --topic NAME or --all-topics')
@@ -140,7 +139,7 @@ function topicsOf({ topic = [], allTopics }: Given): readonly Wanted[] | undefin
   })
 }
 
-/** Undefined if there is no such group. Fails if it has members. */
+/** Describes the group, and fails if it has members. Returns undefined if the group does not exist. */
 async function emptyGroup(
   world: DataWorld,
   given: Given,
@@ -152,7 +151,7 @@ async function emptyGroup(
     if (group.members.length > 0) throw hasMembers(world, given, group, 'reset its offsets')
     return group.state === 'Dead' ? undefined : group
   } catch (error) {
-    // A group that is not there yet may be given offsets to begin with.
+    // A group that does not exist yet can be given initial offsets.
     if (!(error instanceof KafkaError) || error.error !== 'GROUP_ID_NOT_FOUND') throw error
     return undefined
   }
@@ -190,7 +189,7 @@ function storeOf(
   }
 }
 
-/** `what` is possible once they have left. */
+/** Builds the error for a group that still has members. `what` names the refused action, such as "delete it". */
 export function hasMembers(
   world: DataWorld,
   given: AccessOptions,
@@ -249,7 +248,7 @@ async function commit(
   try {
     await store.write(offsets)
   } catch (error) {
-    // Somebody joined since we looked.
+    // If a member joined after the first check, report that as the cause.
     await requireEmpty()
     throw error
   }

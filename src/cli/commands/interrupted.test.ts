@@ -1,4 +1,4 @@
-// What is said, and how it exits, where produce and consume end before they are through; and groups whose members come and go.
+// Tests the messages and exit codes of interrupted produce and consume commands, and consuming during rebalances.
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
@@ -24,16 +24,16 @@ before(async () => {
 after(() => node.stop())
 
 interface Running {
-  /** Resolves with why it failed; empty where it did not. */
+  /** Resolves with the error message, or with an empty string on success. */
   readonly done: Promise<string>
   readonly lines: string[]
-  /** Resolves once all input that there is was taken. */
+  /** Resolves once the command has read all available input. */
   readonly taken: Promise<void>
-  /** Ctrl-C. */
+  /** Simulates Ctrl-C. */
   stop(): void
 }
 
-/** `open`: what comes after `input` is waited for, as from a pipe. `onWrite` holds the output back. */
+/** With `open`, stdin stays open after `input`, like a pipe. `onWrite` can block the output. */
 function start(
   line: string,
   { input = '', open = false, onWrite = (): Promise<void> => Promise.resolve() } = {},
@@ -91,10 +91,10 @@ const wait = (ms: number): Promise<void> => sleepFor(env.timers, ms)
 const numbers = (from: number, to: number): string =>
   Array.from({ length: to - from }, (_, i) => `${from + i}\n`).join('')
 
-/** More than one answer brings. */
+/** More data than fits in one fetch response. */
 const large = `${'x'.repeat(100_000)}\n`.repeat(30)
 
-test('input that is cut short is told of, and half a line is no record', async () => {
+test('interrupted input is reported, and a partial line is not sent as a record', async () => {
   const running = start('produce cut', { input: 'one\ntwo\nhalf a li', open: true })
   await running.taken
   running.stop()
@@ -103,7 +103,7 @@ test('input that is cut short is told of, and half a line is no record', async (
   assert.deepEqual([await done, lines], ['', ['one', 'two']])
 })
 
-test('a line that is wrong does not hide what became of those before it', async () => {
+test('the error for an invalid line also reports the outcome of the preceding lines', async () => {
   await start('topic create strict --config max.message.bytes=200').done
   const input = `{"value":"a"}\n{"value":"${'b'.repeat(300)}"}\nnonsense\n`
   const said = await start('produce strict --json', { input }).done
@@ -112,7 +112,7 @@ test('a line that is wrong does not hide what became of those before it', async 
   assert.match(said, /1 record written, 1 not written/)
 })
 
-test('small records go to a topic whose batches must be small', async () => {
+test('small records can be produced to a topic with a small batch size limit', async () => {
   await start('topic create small --config max.message.bytes=1000').done
   const input = numbers(0, 2000)
   assert.equal(await start('produce small', { input }).done, '')
@@ -141,7 +141,7 @@ test('consume that is stopped before the end says so', async () => {
   assert.match(await first.done, /before the end/)
 })
 
-test('consume does not wait for ever for the end of a topic that is gone', async () => {
+test('consume does not wait forever for the end of a deleted topic', async () => {
   await start('produce gone', { input: large }).done
   let deleted = false
   const running = start('consume gone --until-end --timeout 1', {
@@ -154,7 +154,7 @@ test('consume does not wait for ever for the end of a topic that is gone', async
   running.stop()
 })
 
-test('a group that shares out anew has not reached the end, and is not set back', async () => {
+test("a rebalance is not mistaken for the end, and does not rewind the group's offsets", async () => {
   await start('topic create moving --partitions 2').done
   await start('produce moving -p 0', { input: numbers(0, 10) }).done
   await start('produce moving -p 1', { input: numbers(0, 10) }).done
@@ -164,7 +164,7 @@ test('a group that shares out anew has not reached the end, and is not set back'
   const running = start('consume moving --group movers')
   while (running.lines.length < 20) await wait(20)
   await wait(1200)
-  // Takes one partition over, reads on there, and leaves.
+  // This member takes over one partition, consumes from it, and leaves.
   const other = new GroupConsumer(cluster, joined)
   while (other.assignment.length === 0) await other.poll(50)
   const [mine] = other.assignment
@@ -181,7 +181,7 @@ test('a group that shares out anew has not reached the end, and is not set back'
   assert.deepEqual([await again.done, again.lines], ['', []])
 })
 
-test('a member reads to the end though another one comes and goes meanwhile', async () => {
+test('a member reads to the end although another member joins and leaves meanwhile', async () => {
   await start('topic create other').done
   await start('produce whole', { input: large }).done
   const [host = '', port] = node.bootstrap.split(':')
@@ -194,7 +194,7 @@ test('a member reads to the end though another one comes and goes meanwhile', as
       isFirst = false
       const other = new GroupConsumer(cluster, { groupId: 'enders', topics: ['other'] })
       left = other.poll(50).then(() => other.close())
-      // The next heartbeat tells of it.
+      // The member learns of the rebalance with its next heartbeat.
       await wait(3500)
     },
   })

@@ -16,7 +16,7 @@ async function side(t: TestContext, config: Readonly<Record<string, string>>) {
   t.after(() => node.stop())
   const http = hostPort(node.http!)
   const environment = { CHRONIK_BOOTSTRAP: node.bootstrap, CHRONIK_CLUSTER_HTTP: http }
-  /** What the command prints and says. */
+  /** Runs the command and returns its output and messages. */
   const run = async (line: string, { exit = 0, ...setting }: Setting & { exit?: number } = {}) => {
     const { code, out, said } = await commandsFor(node.bootstrap)(line, { ...setting, environment })
     assert.equal(code, exit, `${line}: ${out}${said}`)

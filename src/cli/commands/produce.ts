@@ -42,7 +42,7 @@ interface Given extends EncodingOptions, FormatOptions {
   readonly transactionTimeout?: string
 }
 
-/** The protocol has 32 bits for a timeout. */
+/** Timeouts are 32-bit integers in the Kafka protocol. */
 const TIMEOUT_MS_MAX = 0x7fff_ffff
 
 const helpEnd = `
@@ -160,7 +160,7 @@ function checkSchemaOptions(given: Given): void {
 function readingFrom(path: string, world: DataWorld): DataWorld {
   const file = opened(path)
   if (file === undefined) throw usage(`${path} is not a regular file; pipe its content to standard input`)
-  // What has no size may have content all the same, which a system writes as it is read.
+  // A file of size 0 may still have content that the OS generates on read, so it is treated as a stream.
   const inputFile = file.bytes > 0 ? file : undefined
   return { ...world, input: file.read(), inputFile, inputIsTerminal: false }
 }
@@ -246,7 +246,7 @@ async function produceLines(world: DataWorld, cluster: Cluster, given: Given, fo
   if (given.quiet !== true) world.say(`${tally.summary} written to ${format.topic}`)
 }
 
-/** The first Ctrl-C ends the input and waits for what was sent, a second one gives up. */
+/** The first Ctrl-C ends the input and waits for acknowledgements. A second one aborts the producer. */
 function onStop(world: DataWorld, producer: Producer, sender: InputSender): () => void {
   const { clock } = world.env
   let firstAtMs: number | undefined
@@ -262,7 +262,7 @@ function onStop(world: DataWorld, producer: Producer, sender: InputSender): () =
   })
 }
 
-/** Undefined: without a transaction. */
+/** Returns undefined if no transaction was requested. */
 function transactionOf(world: DataWorld, given: Given): TransactionPlan | undefined {
   const { transactionalId, transactionTimeout: timeout } = given
   if (given.transaction !== true && transactionalId === undefined) {

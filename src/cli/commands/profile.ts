@@ -1,4 +1,4 @@
-// `chronik profile`: the clusters that this user has names for.
+// `chronik profile`: lists the user's profiles, which are named cluster connections.
 
 import { Command } from 'commander'
 import { NodeDisk } from '../../env/node/node-disk.ts'

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { Chronik } from '../../server/chronik.ts'
 import { commandsFor } from '../testing/run-command.ts'
 
-test('quotas are set, listed and removed, for one and for everybody', async (t) => {
+test('quotas are set, listed and removed, for a single entity and as the default', async (t) => {
   const node = await Chronik.start()
   t.after(() => node.stop())
   const run = commandsFor(node.bootstrap)

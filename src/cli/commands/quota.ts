@@ -1,4 +1,4 @@
-// `chronik quota`: how much clients may use.
+// `chronik quota`: sets, lists and removes client quotas.
 
 import { Command } from 'commander'
 import { amountIn } from '../../base/config/amount.ts'
@@ -15,7 +15,7 @@ import { textTable } from '../terminal/text-table.ts'
 const EVERYBODY = '*'
 const NONE = 'none'
 
-/** By the option that sets it. */
+/** The quota types, keyed by the command-line option that sets each. */
 const QUOTAS = {
   produce: { name: 'producer_byte_rate', unit: 'bytes/s', what: 'produce rate, in bytes per second' },
   consume: { name: 'consumer_byte_rate', unit: 'bytes/s', what: 'fetch rate, in bytes per second' },

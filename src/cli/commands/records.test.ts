@@ -1,4 +1,4 @@
-// Records in and out of a node as people save and ask for them: files, tables, the last ones, several topics; and old ones deleted.
+// Tests produce and consume with files, CSV tables, the last N records and several topics, and tests `topic trim`.
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -23,7 +23,7 @@ after(() => node.stop())
 
 const sorted = (text: string): string[] => text.trim().split('\n').toSorted()
 
-test('nothing is written of a file with a line that is wrong; of a pipe, what came before', async () => {
+test('an invalid line rejects a whole file, but from a pipe the preceding lines are written', async () => {
   await run('topic create menu')
   const text = '{"value":"tea"}\r\n\r\n{"value":"Caf\xe9"}\r\n'
   const latin1 = Buffer.from(text, 'latin1')
@@ -39,7 +39,7 @@ test('nothing is written of a file with a line that is wrong; of a pipe, what ca
   assert.equal((await run('consume menu -e --from 2')).out, 'x\n')
 })
 
-test('a file is named, or comes by standard input', async () => {
+test('a file is given by name or on standard input', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'chronik-records-'))
   try {
     const path = join(folder, 'lines.json')
@@ -87,7 +87,7 @@ test("a spreadsheet's table becomes JSON with keys", async () => {
   }
 })
 
-test('how far it is shows as a percentage where the size is known', async () => {
+test('progress is shown as a percentage if the input size is known', async () => {
   const file = Buffer.from('{"value":"x"}\n'.repeat(1000))
   const { progress, said } = await run('produce far --json', { file })
   assert.match(progress.join(), /^checking \d+%,.*,\d+%, \d+ records, /)
@@ -121,7 +121,7 @@ test('the last records, several topics, patterns, and a format', async () => {
   }
 })
 
-test('the oldest records are deleted, after asking', async () => {
+test('trim deletes the oldest records after confirmation', async () => {
   await run('topic create stale -p 2')
   await run('produce stale -p 0 --json', {
     input: [1, 2, 3, 4].map((n) => `{"value":"${n}","timestamp":"2026-01-0${n}T12:00Z"}`),

@@ -1,4 +1,4 @@
-// `chronik restore` end to end: two clusters of a node in this process, a backup in a directory.
+// `chronik restore` end to end: two in-process single-node clusters, and a backup in a directory.
 
 import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -46,7 +46,7 @@ after(async () => {
   await directory.remove()
 })
 
-test('another cluster has what the first one had, and is refused what it has already', async () => {
+test('a second cluster gets the data of the first, and existing data is not overwritten', async () => {
   await atOld('topic create orders --partitions 2')
   assert.equal((await atOld('produce orders')).code, 0)
   writeFileSync(join(directory.path, 'password'), 'a password\n', { mode: 0o600 })

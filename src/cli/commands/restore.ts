@@ -83,7 +83,7 @@ function choiceOf(given: Given): TopicChoice {
 }
 
 async function restoreWith(world: BackupWorld, options: RestoreOptions, isDryRun: boolean): Promise<void> {
-  // Loaded only by this command.
+  // Imported lazily because only this command needs it.
   const { RestoreRun, RestoreEnded, RestoreIncomplete } = await import('../../restore/restore-run.ts')
   const { sealer, backup, topics } = options
   const restore = new RestoreRun(options)
@@ -110,7 +110,7 @@ async function restoreWith(world: BackupWorld, options: RestoreOptions, isDryRun
     }
   } catch (error) {
     const cause = { cause: error }
-    // A resumed restore does not look at the topics that this one completed.
+    // Report the aborted transactions now, because a resumed restore skips the topics that this run completed.
     for (const line of abortedLines(restore.progress.aborted)) world.say(line)
     if (error instanceof RestoreRefused) {
       const lines = [...error.reasons, ...(await deletedTopicHints(backup, topics ?? []))]
@@ -135,7 +135,7 @@ function errorOf(failures: readonly RestoreFailure[], isDryRun: boolean): Error 
   return failures.some(({ error }) => isDamagedCopy(error)) ? new DamagedCopy(message) : new Failure(message)
 }
 
-/** For each requested topic that the backup lacks: the `--at` that still has it. */
+/** For each requested topic that the backup lacks, suggests an `--at` time at which it still existed. */
 async function deletedTopicHints(backup: OpenBackup, names: readonly string[]): Promise<string[]> {
   const { topics } = await backup.metadata()
   const absent = [...new Set(names)].filter((name) => !topics.has(name))
@@ -148,7 +148,7 @@ async function deletedTopicHints(backup: OpenBackup, names: readonly string[]): 
   })
 }
 
-/** Until the function that it returns is called. */
+/** Prints the restore's progress periodically until the returned function is called. */
 function sayNowAndThen(world: BackupWorld, restore: RestoreRun): () => void {
   const { timers } = world.env
   const say = (): void => {

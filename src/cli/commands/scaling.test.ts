@@ -23,7 +23,7 @@ import { parseThrottle } from '../scaling/moving.ts'
 import { SimCommands, type SimResult } from '../testing/sim-commands.ts'
 import { command } from './cluster.ts'
 
-/** `npm run verify -- exhaustive` runs these too. */
+/** Skips long tests, except under `npm run verify -- exhaustive`. */
 const LONG = { skip: process.env['EXHAUSTIVE_TESTS'] === undefined }
 
 let cluster: SimCluster
@@ -137,7 +137,7 @@ test('a dry run shows its plan, and fails if the ACLs would refuse the real run'
   await fails('remove 3 --dry-run --throttle 1MB', /operation AlterConfigs on/)
 })
 
-test('balance only plans, until it is told to execute', async () => {
+test('balance only prints its plan unless --execute is given', async () => {
   assert.match(await succeeds('balance'), /5 -> 3 +5 -> 1[^]*copies 6 replicas[^]*nothing was changed/)
   assert.equal(heldBy(5), 0)
   await succeeds('balance --execute')
@@ -146,7 +146,7 @@ test('balance only plans, until it is told to execute', async () => {
   assert.equal((JSON.parse(await succeeds('balance --json')) as BalanceReport).partitions, 0)
 })
 
-test('a throttled move shows how far it is and how long it will take', LONG, async () => {
+test('a throttled move shows its progress and remaining time', LONG, async () => {
   await cluster.create('big', { assignments: [[1]] })
   await shell.out('produce big', { input: `${'x'.repeat(50_000)}\n`.repeat(40) })
   const client = cluster.client(env)
@@ -235,7 +235,7 @@ test('a removal waits for the election after the controller has died', async () 
   await cluster.boot(dead)
 })
 
-test('commands outlast a controller that hangs as their request arrives', async () => {
+test('commands survive a controller that hangs when their request arrives', async () => {
   const lines = ['remove 4 --dry-run', 'drain 4 --undo', 'balance']
   for (const line of lines) {
     const hung = cluster.node(1).admin.view().controller.leader!
@@ -247,7 +247,7 @@ test('commands outlast a controller that hangs as their request arrives', async 
   }
 })
 
-test('a dry run of --undo judges the undo, not the removal', async () => {
+test('a dry run of --undo checks the undo, not the removal', async () => {
   await fails('remove 5 --undo --dry-run', /node 5 has been removed/)
   assert.match(await succeeds('remove 4 --undo --dry-run'), /node 4 is not leaving/)
 })

@@ -73,7 +73,7 @@ function list(getWorld: () => SchemaWorld): Command {
     })
 }
 
-/** In pages, because each entry carries its schema. */
+/** Fetches the latest version of every subject, in pages because each entry includes its schema. */
 async function latestVersions(registry: RegistryClient, query: string): Promise<VersionJson[]> {
   const limit = 50
   const all: VersionJson[] = []
@@ -152,7 +152,7 @@ function check(getWorld: () => SchemaWorld): Command {
       if (!compatible) {
         throw new Failure([`${subject} would refuse the schema:`, ...messages].join('\n  '))
       }
-      // A mistyped subject accepts every schema.
+      // A mistyped subject has no versions and accepts any schema, so tell the user.
       const versions = await registry.find(`/subjects/${subjectSegment(subject)}/versions`)
       world.say(
         versions === undefined
@@ -197,7 +197,7 @@ function remove(getWorld: () => SchemaWorld): Command {
     })
 }
 
-/** The API deletes permanently only what is soft-deleted. */
+/** Soft-deletes first, because the API permanently deletes only what is already soft-deleted. */
 async function deletePermanently(registry: RegistryClient, path: string): Promise<number | number[]> {
   try {
     await registry.send('DELETE', path)

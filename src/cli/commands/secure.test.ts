@@ -1,4 +1,5 @@
-// What `chronik secure init` makes is a cluster that lets in who belongs, as it is. Certificates are renewed for the same names.
+// Tests that the files from `chronik secure init` work unchanged and admit authorized clients, and that certificates are renewed for
+// the same names.
 
 import assert from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
@@ -27,7 +28,7 @@ async function secure(line: string): Promise<string> {
   return code === 0 ? printed.join('\n') : `exit code ${code}`
 }
 
-test('each node of a new cluster gets its configuration, its certificate and what all share', async () => {
+test('each node of a new cluster gets its configuration, its certificate and the shared files', async () => {
   const said = await secure('init --node 10.0.0.1,kafka.example --node ::1:2 --node c.example --target /etc/chronik')
   assert.match(said, /for 3 nodes[^]*chronik start --config \/etc\/chronik\/chronik\.toml/)
   assert.equal(statSync(join(folder, 'secure', 'authority.key')).mode & 0o777, 0o600)
@@ -39,7 +40,7 @@ test('each node of a new cluster gets its configuration, its certificate and wha
   assert.match(config, /^http\.encryption = "required"$/m)
   assert.match(config, /^http\.metrics = "rights"$/m)
   assert.equal(textOf('node-1/http-token'), textOf('node-2/http-token'))
-  // A name may mean a loopback address on its own machine.
+  // A host name may resolve to a loopback address on its own machine.
   assert.match(
     textOf('node-3/chronik.toml'),
     /^listeners = \["SASL_SSL:\/\/0\.0\.0\.0:9092"\]\nadvertised\.listeners = \["SASL_SSL:\/\/c\.example:9092"\]$/m,
@@ -54,7 +55,7 @@ test('each node of a new cluster gets its configuration, its certificate and wha
   assert.match(textOf('admin.properties'), /password=/)
 })
 
-test('a cluster that is there keeps its secret, and its port for a while', async () => {
+test("init keeps an existing cluster's secret, and uses the given ports", async () => {
   writeFileSync(join(folder, 'known'), 'the-secret-of-old-times\n', { mode: 0o600 })
   assert.match(
     await secure(
@@ -72,7 +73,7 @@ test('a cluster that is there keeps its secret, and its port for a while', async
   assert.equal(await secure('init --dir x --secret-file none'), 'exit code 1')
 })
 
-test('a client with a certificate gets in, also after all were renewed', async () => {
+test('a client authenticates with its certificate, also after all certificates are renewed', async () => {
   const node = await Chronik.start({
     listeners: [{ name: 'SSL', securityProtocol: 'SSL', host: '127.0.0.1', port: 0 }],
     config: {
@@ -86,13 +87,13 @@ test('a client with a certificate gets in, also after all were renewed', async (
   try {
     assert.match(await secure('client orders'), /orders\.pem/)
     assert.equal(await secure('client orders'), 'exit code 2')
-    // It can't pose as a node.
+    // A client certificate cannot be used to impersonate a node.
     assert.deepEqual(new X509Certificate(textOf('orders.pem')).keyUsage, [FOR_CLIENTS])
     for (const file of ['orders.properties', 'orders.kcat']) {
       const { code, said: why } = await enter(file)
       assert.equal(code, 0, why)
     }
-    // Client files are used from elsewhere, so they must not copy a relative path.
+    // Client files are used from other directories, so they must not contain a relative path.
     const ca = join(folder, 'secure', 'authority.pem')
     const relativeCa = textOf('orders.properties').replace(ca, relative(process.cwd(), ca))
     writeFileSync(join(folder, 'relative'), relativeCa)
@@ -114,7 +115,7 @@ test('a client with a certificate gets in, also after all were renewed', async (
   assert.equal(await secure('renew --dir none'), 'exit code 1')
 })
 
-test('one more node gets the ports, paths and secrets of the others, and joins them', async () => {
+test('an added node gets the ports, paths and secrets of the others, and joins them', async () => {
   const file = (name: string): string => readFileSync(join(folder, 'grown', name), 'utf8')
   await secure('init --dir grown --node a.example --kafka-port 9093 --target /etc/chronik')
   assert.match(await secure('node 10.0.0.2 --dir grown'), /node-1 was standalone[^]*node-2 to \/etc\/chronik/)

@@ -127,7 +127,7 @@ async function makeCluster(given: InitOptions, world: SecureWorld): Promise<void
   const weakness = secretWeakness(secret)
   if (weakness !== undefined) world.print(`warning: ${weakness}`)
   const directory = await SecureDirectory.open(path)
-  // The administrator's files are written last.
+  // The administrator's files are written last, so they mark a completed init.
   if (await directory.has(`${ADMIN}.properties`)) {
     throw usage(
       `${path} already holds the files of a cluster; ` +

@@ -1,4 +1,4 @@
-// The start command on the real disk with a node that does nothing: options, messages, signals, reset.
+// Tests `chronik start` on the real disk with a stub node: options, messages, signals and reset.
 
 import assert from 'node:assert/strict'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
@@ -90,7 +90,7 @@ async function run(world: FakeWorld, ...args: string[]): Promise<{ code: number;
 }
 
 describe('starting', () => {
-  test('says where it listens and where the data is', async () => {
+  test('prints its listeners and its data directory', async () => {
     const world = new FakeWorld()
     const { code } = await run(world, '--data-dir', 'fresh', '--kafka', '127.0.0.1:21401', '--http', 'off')
     assert.equal(code, 0)
@@ -102,7 +102,7 @@ describe('starting', () => {
     assert.deepEqual(world.said, ['stopping (SIGTERM) …', 'stopped'])
   })
 
-  test('says that it kept data, and gives lines to paste when asked', async () => {
+  test('reports that existing data was kept, and prints example commands on request', async () => {
     mkdirSync(join(folder, 'old'))
     writeFileSync(join(folder, 'old', 'checkpoint'), '')
     const world = new FakeWorld()
@@ -114,7 +114,7 @@ describe('starting', () => {
     }
   })
 
-  test('a listener that encrypts is named, and has no lines to paste that could not work', async () => {
+  test('a TLS listener is listed, without example commands that would not work', async () => {
     const world = new FakeWorld()
     const encrypted = ['--kafka', 'SSL://127.0.0.1:9093', '--set', 'ssl.keystore.location=node.pem']
     await run(world, ...encrypted, '--hints')
@@ -125,7 +125,7 @@ describe('starting', () => {
     assert.equal(world.options?.config['ssl.keystore.location'], join(folder, 'node.pem'))
   })
 
-  test('does not begin among Apache Kafka data, and says what its own file left out', async () => {
+  test("refuses an Apache Kafka data directory, and reports which configs of Kafka's file it ignored", async () => {
     mkdirSync(join(folder, 'kafkas'))
     writeFileSync(join(folder, 'kafkas', 'meta.properties'), 'version=1')
     const lines = 'listeners=PLAINTEXT://127.0.0.1:1\nlog.dirs=kafkas\nnum.io.threads=8'
@@ -135,12 +135,12 @@ describe('starting', () => {
     assert.deepEqual([code, world.options], [1, undefined])
     assert.match(errors, /kafkas holds Apache Kafka data.*--data-dir.*coming-from-kafka\.md/)
     assert.match(world.said[0] ?? '', /server\.properties: ignored num\.io\.threads: a node uses one event loop/)
-    // One that was begun there before goes on.
+    // A node that was already initialized in that directory still starts.
     writeFileSync(join(folder, 'kafkas', 'chronik.json'), '{}')
     assert.equal((await run(world, '--config', 'server.properties')).code, 0)
   })
 
-  test('takes the file, the environment and flags, in that order', async () => {
+  test('flags override the environment, which overrides the config file', async () => {
     writeFileSync(join(folder, 'chronik.toml'), 'node.id = 2\nnum.partitions = 2\nport.base = 2')
     const world = new FakeWorld()
     world.environment = { CHRONIK_CONFIG: 'chronik.toml', CHRONIK_NUM_PARTITIONS: '3' }
@@ -149,7 +149,7 @@ describe('starting', () => {
     assert.equal(world.options?.listeners[0]?.port, 4)
   })
 
-  test('warns when others can reach it', async () => {
+  test('warns if it is reachable from other machines', async () => {
     const world = new FakeWorld()
     await run(world, '--kafka', '0.0.0.0:1', '--advertised-kafka', 'example.org')
     assert.match(world.said[0] ?? '', /warning: 0\.0\.0\.0:1 .*clients are not authenticated/)
@@ -181,7 +181,7 @@ describe('a member of a cluster', () => {
     assert.deepEqual(world.said, ['stopping (SIGTERM) …', 'stopped'])
   })
 
-  test('asks for the token of a file', async () => {
+  test('reads the HTTP token from a file', async () => {
     const world = new FakeWorld()
     const file = secretFile('a-token\n')
     assert.equal((await run(world, '--set', `http.token.file=${file}`)).code, 0)
@@ -201,7 +201,7 @@ describe('a member of a cluster', () => {
     }
   })
 
-  test('warns of an even number, and of a secret that everybody can read', async () => {
+  test('warns of an even number of peers, and of a world-readable secret', async () => {
     const world = new FakeWorld()
     const secret = secretFile('n4bQgYhMfWWaL+qgxVrQFQg', 0o644)
     const two = peers.slice(0, peers.lastIndexOf(','))
@@ -210,7 +210,7 @@ describe('a member of a cluster', () => {
     assert.match(world.said[1] ?? '', /warning: 2 nodes tolerate the loss of 0/)
   })
 
-  test('is refused with what to do', async () => {
+  test('is refused with advice if its options are invalid', async () => {
     const refused = async (code: number, message: RegExp, ...args: string[]) => {
       const outcome = await run(new FakeWorld(), ...args)
       assert.equal(outcome.code, code)
@@ -228,7 +228,7 @@ describe('a member of a cluster', () => {
   })
 })
 
-describe('wrong use ends with 2 and says what is wrong', () => {
+describe('usage errors exit with 2 and say what is wrong', () => {
   const cases: readonly (readonly [args: string[], message: RegExp])[] = [
     [['--node-id', 'x'], /Expected a whole number/],
     [['--nod-id', '1'], /Did you mean --node-id/],
@@ -248,7 +248,7 @@ describe('wrong use ends with 2 and says what is wrong', () => {
   }
 })
 
-describe('what keeps a node from starting ends with 1 and says what to do', () => {
+describe('startup failures exit with 1 and say what to do', () => {
   const used = (port: number) =>
     new NetError('EADDRINUSE', `listen on 127.0.0.1:${port}: listen EADDRINUSE: address already in use`)
   const cases: readonly (readonly [Error, RegExp])[] = [
@@ -269,12 +269,12 @@ describe('what keeps a node from starting ends with 1 and says what to do', () =
   }
 })
 
-describe('in a container, people are told what to give to its engine', () => {
+describe('in a container, messages name the options for the container engine', () => {
   for (const [listener, variable] of [
     ['0.0.0.0:9092', 'CHRONIK_ADVERTISED_KAFKA=localhost:9092'],
     ['LAN://0.0.0.0:29092', 'CHRONIK_ADVERTISED_KAFKA=LAN://localhost:29092'],
   ] as const) {
-    test(`where clients reach ${listener}`, async () => {
+    test(`says at which address clients reach ${listener}`, async () => {
       const world = new FakeWorld()
       world.container = { userId: 65_534 }
       const { code, errors } = await run(world, '--kafka', listener)
@@ -283,7 +283,7 @@ describe('in a container, people are told what to give to its engine', () => {
     })
   }
 
-  test('whose the volume must be', async () => {
+  test('says which user must own the volume', async () => {
     const world = new FakeWorld()
     world.container = { userId: 1000 }
     world.failure = new DiskError('EACCES', 'makeDirectory', '/d', '')
@@ -293,7 +293,7 @@ describe('in a container, people are told what to give to its engine', () => {
   })
 })
 
-test('a data directory below a file is named', async () => {
+test('a data directory whose parent is a file is named in the error', async () => {
   writeFileSync(join(folder, 'a-file'), '')
   const { code, errors } = await run(new FakeWorld(), '--data-dir', 'a-file/below')
   assert.equal(code, 1)
@@ -301,7 +301,7 @@ test('a data directory below a file is named', async () => {
 })
 
 describe('signals', () => {
-  test('one key stroke that arrives twice is one signal', async () => {
+  test('a Ctrl-C that is delivered twice counts as one signal', async () => {
     const world = new FakeWorld()
     world.stopMs = 20
     world.onStarted = () => {
@@ -325,7 +325,7 @@ describe('signals', () => {
   })
 })
 
-test('stops when its input ends, where asked to', async () => {
+test('stops when standard input closes, if --stop-with-stdin is given', async () => {
   const world = new FakeWorld()
   world.onStarted = () => world.endInput?.()
   assert.equal((await run(world, '--stop-with-stdin')).code, 0)
@@ -348,7 +348,7 @@ describe('reset', () => {
     return path
   }
 
-  test('refuses without a terminal, unless told', async () => {
+  test('refuses without a terminal, unless --yes is given', async () => {
     const path = fill('reset1')
     const refused = await run(new FakeWorld(), '--data-dir', path, '--reset')
     assert.equal(refused.code, 1)
@@ -359,7 +359,7 @@ describe('reset', () => {
     assert.ok(!existsSync(join(path, 'logs')))
   })
 
-  test('asks, and takes no for an answer', async () => {
+  test('asks for confirmation, and deletes nothing if declined', async () => {
     const path = fill('reset2')
     const world = new FakeWorld()
     let asked = ''
@@ -375,7 +375,7 @@ describe('reset', () => {
     assert.ok(!existsSync(join(path, 'checkpoint')))
   })
 
-  test('takes all that a node may leave', async () => {
+  test('deletes every kind of file that a node may leave', async () => {
     for (const name of ['replaced.json', 'suspect.json', 'damaged.1', 'chronik.json.tmp']) {
       const path = fill(`reset-${name}`, name)
       const { code, errors } = await run(new FakeWorld(), '--data-dir', path, '--reset', '--yes')
@@ -383,7 +383,7 @@ describe('reset', () => {
     }
   })
 
-  test("leaves what is not a node's", async () => {
+  test("does not delete files that are not a node's", async () => {
     const path = fill('reset3', 'thesis.tex')
     const { code, errors } = await run(new FakeWorld(), '--data-dir', path, '--reset', '--yes')
     assert.equal(code, 1)
@@ -391,7 +391,7 @@ describe('reset', () => {
     assert.ok(existsSync(join(path, 'thesis.tex')))
   })
 
-  test('leaves the data of a running node', async () => {
+  test('does not delete the data of a running node', async () => {
     const path = fill('reset4')
     const lock = await nodeEnv().disk.lock(join(path, 'lock'))
     const { code, errors } = await run(new FakeWorld(), '--data-dir', path, '--reset', '--yes')

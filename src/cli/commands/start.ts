@@ -1,4 +1,4 @@
-// `chronik start`: runs a node until it is told to stop.
+// `chronik start`: runs a node until it receives a stop signal.
 
 import { Command, Option } from 'commander'
 import { hostPort, isLoopback } from '../../base/hosts.ts'
@@ -28,32 +28,32 @@ export interface RunningNode extends Pick<BannerFacts, 'shards' | 'registryAddre
   readonly nodeId: number
   /** See `Chronik.removed`. */
   readonly removed?: Promise<void>
-  /** What clients are told to connect to, with the ports that were taken. */
+  /** The advertised listeners, with the ports that were actually bound. */
   readonly listeners: BannerFacts['listeners']
   readonly http: Address | undefined
   leave?(): Promise<void>
   stop(): Promise<void>
 }
 
-/** The world of the command; tests bring their own. */
+/** The command's I/O dependencies, which tests replace. */
 export interface StartWorld {
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly workingDirectory: string
-  /** Undefined where a person or another program started this. */
+  /** The container that this process runs in. Undefined outside a container. */
   readonly container: Container | undefined
   readonly makeEnv: (log: StartOptions['log']) => Promise<Env>
   readonly readSecret: SecretReader
   readonly startNode: (options: NodeOptions, env: Env, signs?: LifeSigns) => Promise<RunningNode>
-  /** For the supervisor that started this process; absent: there is none. */
+  /** Creates the liveness notifier for the supervisor that started this process. Absent if there is no supervisor. */
   readonly lifeSigns?: ((env: Env) => Promise<LifeSigns | undefined>) | undefined
   readonly signals: Signals
-  /** Tells of the end of standard input as of a signal. */
+  /** Delivers the end of standard input as if it were a signal. */
   readonly inputEnd: Signals
   readonly exitNow: ExitNow
   readonly print: (text: string) => void
-  /** For the person at the terminal, beside the log. */
+  /** Prints a message for the user at the terminal, separately from the log. */
   readonly say: (text: string) => void
-  /** Asks that person; undefined where there is no terminal. */
+  /** Asks the user a yes/no question. Undefined if there is no terminal. */
   readonly ask: ((question: string) => Promise<boolean>) | undefined
 }
 
@@ -81,7 +81,7 @@ interface Given {
   readonly asShard?: string
   readonly reset?: boolean
   readonly yes?: boolean
-  /** By the camel-case name of a setting's flag. */
+  /** The values of the settings' flags, keyed by the flag's camel-case name. */
   readonly [flag: string]: unknown
 }
 
@@ -113,7 +113,7 @@ export function startCommand(world: StartWorld): Command {
     .action((given: Given) => start(given, world))
 }
 
-/** Options may be given several times; whether they may is for the table to say. */
+/** Collects every value of a repeated option. The `settings` table decides whether repetition is allowed. */
 function collect(value: string, before: readonly string[] | undefined): readonly string[] {
   return [...(before ?? []), value]
 }
@@ -132,7 +132,7 @@ async function start(given: Given, world: StartWorld): Promise<void> {
   }
   const isPart = given.stopWithStdin === true
   const signals = isPart ? both(world.signals, world.inputEnd) : world.signals
-  // The supervisor of a whole wants to hear of that, and of none of its parts.
+  // A child process (--stop-with-stdin) sends no liveness notifications: the supervisor expects them only from the parent.
   const signs = isPart ? undefined : await world.lifeSigns?.(env)
   const off = signs && signals.on(() => signs.stopping())
   await runUntilStopped({ ...world, signals }, env, async () => {
@@ -143,7 +143,7 @@ async function start(given: Given, world: StartWorld): Promise<void> {
     const httpsOnly = options.httpEncryption === 'required'
     const facts = { ...node, dataDir, cluster, kept, httpsOnly }
     world.print(banner({ ...facts, hints: given.hints === true }))
-    // The process stays: a supervisor would restart it, and with --join it would then join again.
+    // The process does not exit, because a supervisor would restart it and with --join it would then rejoin the cluster.
     void node.removed?.then(() => world.say(`node ${node.nodeId} was removed from its cluster and can be switched off`))
     return node
   }).finally(() => {
@@ -153,7 +153,7 @@ async function start(given: Given, world: StartWorld): Promise<void> {
   world.say('stopped')
 }
 
-/** Nothing of the supervisor is loaded unless the options or the data directory call for it. */
+/** Starts one node or a machine of shards. The shard supervisor is imported only if the options or the data directory need it. */
 async function startNodes(
   options: NodeOptions,
   env: Env,
@@ -169,7 +169,7 @@ async function startNodes(
   return world.startNode(options, env, signs)
 }
 
-/** Whether the directory holds data, after a reset where that was asked for. */
+/** Resets the data directory if --reset is given, and returns whether it holds data. */
 async function prepare(given: Given, { dataDir }: NodeOptions, { disk }: Env, world: StartWorld): Promise<boolean> {
   if (given.reset === true) await resetData(dataDir, disk, { ...world, sure: given.yes === true })
   return holdsData(dataDir, disk)
@@ -238,7 +238,7 @@ function warnOfOpenListeners(options: NodeOptions, world: StartWorld): void {
   const { http, httpApi, httpToken, listeners } = options
   const config = new Map(Object.entries(options.config))
   const open: Address[] = listeners.filter((listener) => isOpen(listener, config) && !isLoopback(listener.host))
-  // Who can come to a listener without a login needs none there either.
+  // If a Kafka listener allows unauthenticated clients, the HTTP API allows them too.
   const isHttpOpen = httpApi === 'all' && httpToken === undefined && open.length > 0
   if (http !== undefined && isHttpOpen && !isLoopback(http.host)) open.push(http)
   if (open.length === 0) return
@@ -248,7 +248,7 @@ function warnOfOpenListeners(options: NodeOptions, world: StartWorld): void {
   )
 }
 
-/** As commander names the value of a flag: `--data-dir` is `dataDir`. */
+/** Converts a flag to commander's property name: `--data-dir` becomes `dataDir`. */
 function camelCase(flag: string): string {
   return flag.slice(2).replaceAll(/-(\w)/g, (_, letter: string) => letter.toUpperCase())
 }

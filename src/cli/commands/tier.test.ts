@@ -1,4 +1,4 @@
-// `chronik tier check` asks for page after page, and tells names and bytes.
+// Tests that `chronik tier check` requests every page and reports object names and sizes.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -53,7 +53,7 @@ async function run(line: string, cleaner: Cleaner | undefined) {
   return { code, out: written.join(''), said: said.join('\n') }
 }
 
-test('all pages are asked for, and what was found is told', async () => {
+test('all pages are requested, and the findings are reported', async () => {
   const asked: unknown[] = []
   const cleaner: Cleaner = {
     claim,
@@ -78,7 +78,7 @@ test('all pages are asked for, and what was found is told', async () => {
   ])
 })
 
-test('where there is no bucket, or it does not answer, that is said', async () => {
+test('a missing or unresponsive bucket is reported', async () => {
   const none = await run('check --http 127.0.0.1:1', undefined)
   assert.deepEqual([none.code, none.out], [1, ''])
   assert.match(none.said, /no object store is configured/)
@@ -90,7 +90,7 @@ test('where there is no bucket, or it does not answer, that is said', async () =
   assert.match(down.said, /the object store: it does not answer/)
 })
 
-test('damage and a fence are named, with exit code 1', async () => {
+test('damaged objects and a fenced cluster are reported, with exit code 1', async () => {
   const damaged = [{ topic: 't', partition: 2, from: 5, to: 9, name: 'a.log', problem: 'is missing' }]
   const lost = await run('check --http 127.0.0.1:1', { claim, check: () => Promise.resolve({ ...NOTHING, damaged }) })
   assert.equal(lost.code, 1)

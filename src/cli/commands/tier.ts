@@ -57,7 +57,7 @@ function check(world: () => AdminWorld): Command {
         fence = page.fence
         after = page.next
         if (given.json === true) objects.push(...page.objects)
-        // The objects of the copy that holds the lease look like orphans here.
+        // To a fenced cluster, the objects of the clone that holds the lease look like orphans, so they are not listed.
         else if (fence?.state !== 'fenced') {
           for (const { name, bytes } of page.objects) await output.write(`${name} ${bytes}\n`)
         }

@@ -1,4 +1,4 @@
-// What people see of a tiered topic: what is in the bucket, what is on disk, and how much has to follow.
+// Tests how a tiered topic is described: what is in tiered storage, what is on disk, and how much is not yet uploaded.
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
@@ -26,7 +26,7 @@ before(async () => {
 })
 after(() => rig.close())
 
-test('a tiered topic is described with what is where', async () => {
+test('a tiered topic is described with its local and remote data', async () => {
   const { out, said } = await run('topic describe tiered')
   assert.equal(said, '')
   assert.match(out, /\nbucket {4}1\.5 MB; 1 offset not there yet\ndisk {6}\d+ bytes/)
@@ -40,6 +40,6 @@ test('a tiered topic is described with what is where', async () => {
   assert.deepEqual(tiers, [null, { start: 0, end: 2, bytes: 1_500_000 }])
 })
 
-test('of others nothing is said of the bucket', async () => {
+test('the description of an untiered topic does not mention the bucket', async () => {
   assert.doesNotMatch((await run('topic describe plain')).out, /bucket/)
 })

@@ -1,4 +1,4 @@
-// `chronik topic describe`: the partitions of a topic, its configs, and for a tiered one what is where.
+// `chronik topic describe`: shows a topic's partitions and configs, and for a tiered topic its local and remote data.
 
 import { Command } from 'commander'
 import { describeConfig } from '../../client/admin/configs.ts'
@@ -41,7 +41,7 @@ interface TopicDescription {
   readonly name: string
   readonly topicId: string
   readonly partitions: readonly PartitionDescription[]
-  /** Those that are set on the topic. */
+  /** The configs that the topic overrides. */
   readonly configs: Readonly<Record<string, string | null>>
   /** The partitions with an open transaction; null if that is not known. */
   readonly heldBack: readonly HeldPartition[] | null
@@ -57,11 +57,11 @@ interface PartitionDescription extends Partial<Placed> {
   readonly end: number
 }
 
-/** Of tiered topics. */
+/** Where a partition's data is stored. Present only for tiered topics. */
 interface Placed {
   /** The first offset on the leader's disk. */
   readonly localStart: number
-  /** Absent: whoever asks may not know sizes. */
+  /** Absent if the caller is not authorized to describe sizes. */
   readonly sizes?: PartitionSizes
 }
 
@@ -146,7 +146,7 @@ function described({ name, topicId, partitions, configs }: TopicDescription): st
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0)
 
-/** Offsets that the bucket does not have yet: at least those of the newest segment. */
+/** The number of offsets not yet in tiered storage, which includes at least the active segment. */
 const untiered = ({ start, end, sizes }: PartitionDescription): number =>
   Math.max(0, end - Math.max(start, sizes?.tier?.end ?? 0))
 

@@ -23,7 +23,7 @@ export interface FactorChange {
 const POLL_MS = 500
 const PARTITIONS_PER_REQUEST = 1_000
 
-/** Safe to repeat: a partition whose target has the factor already is only waited for. */
+/** Idempotent: for a partition whose target already has this replication factor, it only waits for the move. */
 export async function changeReplicationFactor(world: DataWorld, cluster: Cluster, change: FactorChange): Promise<void> {
   const { topic, factor, wait } = change
   const moves = await plan(cluster, change)
@@ -46,7 +46,7 @@ export async function changeReplicationFactor(world: DataWorld, cluster: Cluster
 async function plan(cluster: Cluster, { topic, factor }: FactorChange): Promise<readonly Retarget[]> {
   const [described] = await describeTopics(cluster, [topic])
   const timeoutMs = cluster.requestTimeoutMs
-  // In this order, a move that ends in between is seen with its target.
+  // List reassignments before refreshing metadata, so that a move that ends in between is seen with its target replicas.
   const moving = await listReassignments(cluster)
   const { nodes, topics } = await retrying(cluster, { timeoutMs }, () => cluster.refresh('all'))
   const partitions = topics.flatMap(({ name, partitions: all }) => {
@@ -81,7 +81,7 @@ async function untilMoved(world: DataWorld, cluster: Cluster, topic: string): Pr
   const report = new ProgressReport(world)
   try {
     for (;;) {
-      // A node other than the controller may take a moment to hear of the start, or of the end.
+      // Sleep first, because nodes other than the controller learn of a move's start and end with a short delay.
       await sleepFor(world.env.timers, POLL_MS)
       const left = (await listReassignments(cluster)).get(topic)?.length ?? 0
       if (left === 0) return await sleepFor(world.env.timers, POLL_MS)

@@ -1,4 +1,4 @@
-// `chronik topic trim`: deletes the oldest records of a topic, up to a place that is named as for `consume --from`.
+// `chronik topic trim`: deletes the oldest records of a topic, up to a position given as for `consume --from`.
 
 import { Command } from 'commander'
 import { parsePointInTime } from '../../base/point-in-time.ts'
@@ -25,7 +25,7 @@ interface Given extends AccessOptions {
 
 interface Trimmed extends TopicPartition {
   readonly from: number
-  /** The first record that stays. */
+  /** The new log start offset. */
   readonly offset: number
 }
 
@@ -104,7 +104,7 @@ function namesOf(partitions: readonly TopicPartition[]): string {
   return more > 0 ? `${names} and ${more} more` : names
 }
 
-/** What is deleted by mistake is gone, so a number that may be a date has to say what it is. */
+/** Parses --before. A number that could be an offset or a date is rejected, because deletion is irreversible. */
 function boundaryOf(text: string, world: DataWorld): Place {
   const date = /^\d{8,}$/.test(text) ? parsePointInTime(text, { nowMs: undefined, offsetMs: localOffsetMs }) : undefined
   if (date?.ok !== true) return placeOf(text, '--before', world)
@@ -146,7 +146,7 @@ async function planned(
   return chosen
     .map((at, i) => {
       const [from, end] = [starts[i]!.offset, ends[i]!.offset]
-      // -1: everything is older.
+      // -1 means that all records are older than the timestamp.
       const offset = atPlace[i] === -1 ? end : Math.min(atPlace[i]!, end)
       return { ...at, from, offset }
     })

@@ -94,7 +94,7 @@ test("the node's log names the producer that asked for too long a timeout", asyn
   assert.match(refusal ?? '', /flink-1.*3600000/)
 })
 
-test('a principal without the ACLs is not told that there are no transactions, and learns what an abort needs', async () => {
+test('a principal without ACLs is not told that no transactions exist, and learns which ACL an abort needs', async () => {
   const config = {
     'transaction.state.log.num.partitions': '1',
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',

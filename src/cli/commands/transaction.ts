@@ -32,7 +32,7 @@ interface Given extends AccessOptions {
   readonly yes?: boolean
 }
 
-/** A figure is null where the transaction has written nothing yet, or where the caller may not read the topic. */
+/** The offsets are null if the transaction has written nothing yet, or if the caller may not read the topic. */
 interface ShownPartition extends TopicPartition {
   readonly firstOffset: number | null
   readonly highWatermark: number | null
@@ -41,7 +41,7 @@ interface ShownPartition extends TopicPartition {
 
 type Nullable<T, K extends keyof T> = Omit<T, K> & { readonly [P in K]: T[P] | null }
 
-/** The nulls are for a transaction that is open in a partition, but that no coordinator lists. */
+/** The nullable fields are null for a transaction that is open in a partition but that no coordinator lists. */
 interface Shown extends Omit<
   Nullable<TransactionDescription, 'transactionalId' | 'coordinator' | 'timeoutMs' | 'startTimeMs'>,
   'partitions'
@@ -181,7 +181,7 @@ async function existing(world: DataWorld, cluster: Cluster, given: Given, id: st
   throw new Failure(`there is no transactional id ${visibleText(id)} (${listAll} lists them)`)
 }
 
-/** `mayMiss`: the topic's partitions could not be asked for transactions that the coordinators do not list to this principal. */
+/** `mayMiss` is true if the caller may not query the topic's partitions, so transactions hidden from it may be missing. */
 async function listed(
   world: DataWorld,
   cluster: Cluster,
@@ -198,7 +198,7 @@ async function listed(
   )
   const open = await openIn(world, cluster, [...ofTopic, ...found.flatMap((one) => one.partitions)])
   const known = new Set(found.map(({ producerId }) => producerId))
-  // One that began or ended while the coordinators were asked is not unlisted.
+  // A transaction that began or ended while the coordinators were being queried does not count as unlisted.
   const unlisted = [...open].flatMap(([producerId, partitions]): Shown[] => {
     const lasting = partitions.filter((one) =>
       beforeOf.get(producerId)?.some((b) => keyOf(b) === keyOf(one) && b.firstOffset === one.firstOffset),
@@ -221,7 +221,7 @@ async function listed(
   return { shown, mayMiss: denied.length > 0 }
 }
 
-/** By producer id. */
+/** Returns the open transactions in these partitions, keyed by producer id. */
 async function openIn(
   world: DataWorld,
   cluster: Cluster,

@@ -43,7 +43,7 @@ test('users are added, listed, given another password, and deleted', async (t) =
   assert.match(await saysOf('user list'), /^0 user +mechanisms\nalice +SCRAM-SHA-256, SCRAM-SHA-512\n$/)
 })
 
-test('commands log in as the file of settings says, and say what to do where it is missing', async (t) => {
+test('commands authenticate with the client config file, and say what to do if it is missing', async (t) => {
   const NAME = 'SASL_PLAINTEXT'
   const node = await Chronik.start({
     listeners: [{ name: NAME, securityProtocol: NAME, host: '127.0.0.1', port: 0 }],
@@ -64,7 +64,7 @@ test('commands log in as the file of settings says, and say what to do where it 
   assert.match((await list('')).said, /requires SASL, use --command-config/)
 })
 
-test('a user is added with what it may do, and with the files to get in', async (t) => {
+test('a user is added with ACLs and with client config files', async (t) => {
   const NAME = 'SASL_PLAINTEXT'
   const node = await Chronik.start({
     listeners: [{ name: NAME, securityProtocol: NAME, host: '127.0.0.1', port: 0 }],

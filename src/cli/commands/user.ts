@@ -1,4 +1,4 @@
-// `chronik user`: who may log in.
+// `chronik user`: adds, lists and deletes SASL users.
 
 import { Command } from 'commander'
 import { addAcls } from '../../client/admin/acls.ts'
@@ -95,7 +95,7 @@ function rulesFor(name: string, given: Add): readonly AclBinding[] {
   const about = { principal: principalOf(name), host: WILDCARD }
   return patterns.flatMap((pattern) =>
     permissions
-      // Nobody writes to a group.
+      // Groups have no Write operation.
       .filter(({ operation }) => pattern.resourceType !== GROUP || operation !== WRITE)
       .map((one) => ({ ...pattern, ...about, ...one })),
   )
@@ -104,7 +104,7 @@ function rulesFor(name: string, given: Add): readonly AclBinding[] {
 const { group: GROUP } = AclResource
 const { write: WRITE } = AclOperation
 
-/** The user's files are named so. */
+/** The client files are named after the user, so the name must be a safe file name. */
 function checkFileName(name: string): void {
   if (/^[\w@+-][\w.@+-]*$/.test(name)) return
   throw usage(`--client-files: ${name} cannot be used as a file name; omit this option`)
@@ -121,7 +121,7 @@ async function writeClientFiles(
     bootstrap: givenBootstrap(world, given, config).map(hostPort).join(','),
     ...(config?.http === undefined ? {} : { http: config.http }),
     protocol: isEncrypted ? 'SASL_SSL' : 'SASL_PLAINTEXT',
-    // The files are used from another directory than this one.
+    // The path is absolute because the files are used from other directories.
     authorities: config?.authorities ? world.absolute(config.authorities) : undefined,
     login: { user, password },
   })

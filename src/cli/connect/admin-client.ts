@@ -1,5 +1,5 @@
-// The commands' talk with a cluster over HTTP: any node answers, so where one does not, the next is asked. A request that
-// is safe to repeat is repeated while the cluster elects a leader or a node is away.
+// The CLI's client for the HTTP API. Any node can serve a request, so it tries the next node if one does not respond. It retries
+// idempotent requests during an election or while a node is down.
 
 import type { Command } from 'commander'
 import type { AnswerOf, BodyOf, QueryOf } from '../../admin/api/operation.ts'
@@ -27,16 +27,16 @@ import { Failure } from '../../base/failure.ts'
 import type { SecretReader } from '../options/secret.ts'
 import { retry, type RetryLoop } from '../../env/retry.ts'
 
-/** Status is answered from memory. */
+/** The timeout of a quick GET if there are other nodes to try. Nodes serve status from memory. */
 const HASTY_MS = 2000
 
-/** Requests are repeated for so many times `--timeout`: longer than an election, or the restart of a node. */
+/** Requests are retried for this many times `--timeout`, which outlasts an election or a node restart. */
 const TIMEOUTS_TO_RETRY = 3
 const RETRY_MS = 250
-/** While no node has answered, a broken connection more likely means a wrong address or protocol. */
+/** Limits the attempts until some node has responded, because a broken connection then likely means a wrong address or protocol. */
 const UNANSWERED_ATTEMPTS_MAX = 3
 
-/** No address gave an answer; another time one may. */
+/** No node served the request. A later attempt may succeed. */
 export class NobodyAnswers extends Failure {}
 
 /** A node was reached, but a transient condition kept it from responding. */
@@ -50,12 +50,12 @@ class PassingFailure extends NobodyAnswers {
 }
 
 export interface AskOptions {
-  /** For a caller that repeats the request itself. */
+  /** Disables retries, for callers that retry themselves. */
   readonly once?: boolean
 }
 
 interface ChangeOptions extends AskOptions {
-  /** False for a change that must not be carried out twice: it is then repeated only while it is certainly not done. */
+  /** False for a change that must not be applied twice. It is then retried only if the last attempt certainly had no effect. */
   readonly isRepeatable?: boolean
 }
 
@@ -73,13 +73,13 @@ export interface AdminWorld
 export interface AdminAccess {
   readonly http?: string
   readonly tokenFile?: string
-  /** Path of a file. */
+  /** The path of a client properties file. */
   readonly commandConfig?: string
-  /** Seconds, as text. */
+  /** The timeout in seconds, unparsed. */
   readonly timeout?: string
 }
 
-/** For commands that speak Kafka's protocol as well. */
+/** Adds only the HTTP options, for commands that also use the Kafka protocol and already have its options. */
 export function withHttp(command: Command): Command {
   return command
     .option(
@@ -102,18 +102,18 @@ export function withAdminAccess(command: Command): Command {
 interface ErrorBody {
   readonly code: ApiErrorCode
   readonly message: string
-  /** The node to ask instead. */
+  /** The node to send the request to instead. */
   readonly node?: number
 }
 
-/** The operations below `/cluster` go by the rest of their path, such as `drain`. */
+/** An operation under `/cluster` is named by the rest of its path, such as `drain`. */
 type NameIn<Path> = Path extends `/cluster/${infer Name}` ? Name : never
 type Get<Name extends string> = OperationAt<'GET', `/cluster/${Name}`>
 type Post<Name extends string> = OperationAt<'POST', `/cluster/${Name}`>
 
 export type CopiedMetadata = AnswerOf<Get<'metadata'>>
 
-/** What one address said, or why it said nothing. */
+/** The result of a request to one address: a response, an API error or a network error. */
 type Outcome =
   | { readonly kind: 'answer'; readonly value: unknown }
   | { readonly kind: 'error'; readonly error: ErrorBody }
@@ -124,7 +124,7 @@ export class AdminClient {
   readonly #timeoutMs: number
   readonly #entry: Entry
   #addresses: readonly Address[]
-  /** Until then, an address at which nothing listens is taken for a wrong one. */
+  /** True once any node has responded. Until then, a refused connection is treated as a wrong address and not retried. */
   #hasAnswered = false
 
   private constructor(
@@ -138,18 +138,18 @@ export class AdminClient {
     this.#entry = entry
   }
 
-  /** Reads how to get in; asks nobody yet. */
+  /** Resolves the addresses and credentials. Sends no request. */
   static async open(world: AdminWorld, access: AdminAccess): Promise<AdminClient> {
     const { timeoutMs, addresses, entry } = await httpTarget(world, access)
     return new AdminClient(world, timeoutMs, { addresses, entry })
   }
 
-  /** As a command's first request it is not repeated, so that it tells at once what is wrong. */
+  /** Not retried if it is a command's first request, so that a wrong address is reported at once. */
   status({ once = !this.#hasAnswered }: AskOptions = {}): Promise<ClusterStatus> {
     return this.#retrying(() => this.#ask<ClusterStatus>('GET', ''), { once })
   }
 
-  /** What each node that answers says itself. */
+  /** Returns each responding node's own view of the cluster status. */
   async everyStatus(): Promise<readonly ClusterStatus[]> {
     const own = await this.status()
     const asked = own.nodes.map(async ({ nodeId, http }) => {
@@ -174,7 +174,7 @@ export class AdminClient {
     }
   }
 
-  /** All metadata, for a backup; without it where `after` is still in force. */
+  /** Fetches all metadata for a backup. The response omits the metadata if it has not changed since offset `after`. */
   metadataCopy(options: { readonly after: number | undefined; readonly secrets: boolean }): Promise<CopiedMetadata> {
     const { after, secrets } = options
     const known = after === undefined ? '' : `&after=${after}`
@@ -185,12 +185,12 @@ export class AdminClient {
     return this.#retrying(() => this.#ask<Losses>('GET', '/losses'))
   }
 
-  /** After `losses`, which found a node that answers. */
+  /** Not retried. Call it after `losses`, which has found a responding node. */
   acceptLoss(request: LossRequest): Promise<AcceptedLosses> {
     return this.#ask<AcceptedLosses>('POST', '/accept-loss', request)
   }
 
-  /** A GET below `/cluster` for which the node asks other nodes, so it gets the whole timeout. */
+  /** Sends a GET under `/cluster`. It gets the full timeout because the node queries other nodes. */
   query<Name extends NameIn<PathOf<'GET'>>>(
     name: Name,
     fields: QueryOf<Get<Name>>,
@@ -212,18 +212,18 @@ export class AdminClient {
     })
   }
 
-  /** From now on, the other nodes are asked too when no given address responds. */
+  /** Adds the cluster's other nodes as addresses to try when no given address responds. */
   addFallbacks({ nodes, nodeId: asked }: ClusterStatus): void {
     const isLocal = isLoopback(this.#addresses[0]!.host)
     const others = nodes
       .flatMap(({ nodeId, http }) => (nodeId === asked || http === null ? [] : parseAddress(http, `node ${nodeId}`)))
-      // The loopback address of a remote node leads to something else from here.
+      // Skip the loopback addresses of remote nodes, because from here they would reach a different process.
       .filter(({ host }) => isLocal || !isLoopback(host))
     const known = new Set(this.#addresses.map(hostPort))
     this.#addresses = [...this.#addresses, ...others.filter((one) => !known.has(hostPort(one)))]
   }
 
-  /** A POST below `/cluster`. Also asks the node that a response names as the one that can do it. */
+  /** Sends a POST under `/cluster`, and follows a response that names another node to send it to. */
   change<Name extends NameIn<PathOf<'POST'>>>(
     name: Name,
     body: BodyOf<Post<Name>>,
@@ -235,12 +235,12 @@ export class AdminClient {
     }, options)
   }
 
-  /** Finds a node that answers, so that a change is not sent to one that does not and may carry it out later. */
+  /** Finds a responsive node first, so that a change is not sent to a hung node that might apply it later. */
   async #findNode(): Promise<void> {
     if (this.#addresses.length > 1) await this.status({ once: true })
   }
 
-  /** Throws the last failure. What is not repeatable is repeated only while it is certainly not done. */
+  /** Retries transient failures, then throws the last one. A non-idempotent change is retried only if it certainly had no effect. */
   #retrying<T>(attempt: () => Promise<T>, { once = false, isRepeatable = true }: ChangeOptions = {}): Promise<T> {
     const { env, say } = this.#world
     const isRetriable = (error: unknown, loop: RetryLoop): boolean => {
@@ -254,7 +254,7 @@ export class AdminClient {
     return retry(env, { delay: RETRY_MS, timeoutMs, timeoutFrom: 'first-failure', isRetriable }, attempt)
   }
 
-  /** Fails with Failure. An address that answers is asked first from then on. */
+  /** Tries each address in turn, and remembers the one that responds as the first to try. Throws `Failure`. */
   async #ask<T>(
     method: HttpCall['method'],
     path: string,
@@ -305,7 +305,7 @@ export class AdminClient {
       readonly base?: string
       readonly path: string
       readonly body?: unknown
-      /** There are others to ask. */
+      /** Use the short timeout, because there are other nodes to try. */
       readonly hasty?: boolean
     },
   ): Promise<Outcome> {
@@ -337,7 +337,7 @@ export class AdminClient {
     return code === 'UNAUTHORIZED' && !hasShown ? LOGIN_HINT : message
   }
 
-  /** Where a node answers HTTP, as the one at `through` knows; undefined where it does not. */
+  /** Asks the node at `through` for the HTTP address of `nodeId`. Returns undefined if it is not known. */
   async #addressOf(through: Address, nodeId: number): Promise<Address | undefined> {
     const outcome = await this.#askOne(through, { method: 'GET', path: '' })
     if (outcome.kind !== 'answer') return undefined
@@ -355,17 +355,17 @@ function isUnknownRoute({ code, message }: ErrorBody): boolean {
   return code === 'NOT_FOUND' && message.startsWith(`there is no ${CLUSTER_PATH}/`)
 }
 
-/** Another node may know, or be able to do, what this one does not. */
+/** Whether another node might be able to serve the request that failed with this error. */
 function asksElsewhere({ code }: ErrorBody): boolean {
   return ['NOT_LEADER', 'NO_LEADER', 'NOT_READY', 'INTERNAL'].includes(code)
 }
 
-/** The node could not learn whether the controller or the leader has done it. */
+/** Whether the outcome is unknown: the node could not learn if the controller or leader applied the request. */
 function isUndecided({ code }: ErrorBody): boolean {
   return ['TIMED_OUT', 'REQUEST_TIMED_OUT', 'UNREACHABLE', 'NOT_CONTROLLER'].includes(code)
 }
 
-/** The request may have arrived. */
+/** Whether the connection was established, so that the request may have arrived. */
 function wasConnected({ code }: NetError): boolean {
   return ['ECONNRESET', 'EPIPE', 'ETIMEDOUT'].includes(code)
 }

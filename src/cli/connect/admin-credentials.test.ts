@@ -1,4 +1,4 @@
-// How `chronik cluster` lets itself in: what it sends, and what it keeps to itself.
+// Tests how `chronik cluster` authenticates: which credentials it sends, and which it withholds.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -33,7 +33,7 @@ const sent = ({ headers }: Entry) => headers?.['authorization']
 const alice = `Basic ${Buffer.from('alice:s:e').toString('base64')}`
 const there = { host: '10.0.0.1', port: 6092 }
 
-test('the file that lets one in by the Kafka protocol does so here', async () => {
+test('the client properties for the Kafka protocol also authenticate over HTTP', async () => {
   const secure = await entry({ commandConfig: 'secure' })
   assert.deepEqual(secure.tls?.authorities, Buffer.from(authority.certificate))
   assert.equal(sent(secure), alice)
@@ -44,7 +44,7 @@ test('the file that lets one in by the Kafka protocol does so here', async () =>
   assert.deepEqual((await entry({ http: 'https://a:1' })).tls, {})
 })
 
-test('a token comes before a login, unless that is given with the command', async () => {
+test('a token takes precedence over a password, unless the password is given with the command', async () => {
   const environment = { CHRONIK_HTTP_TOKEN_FILE: 't', CHRONIK_COMMAND_CONFIG: 'secure' }
   assert.equal(sent(await entry({}, environment)), 'Bearer secret')
   assert.equal(sent(await entry({ commandConfig: 'secure' }, environment)), alice)
@@ -52,7 +52,7 @@ test('a token comes before a login, unless that is given with the command', asyn
   assert.equal(sent(await entry({ commandConfig: 'secure', tokenFile: 't' })), 'Bearer secret')
 })
 
-test('a password is not sent in plain text to another machine, unless somebody wants it so', async () => {
+test('a password is not sent unencrypted to another machine unless that is explicitly requested', async () => {
   const plain = await entry({ commandConfig: 'plain' })
   plain.check({ host: '127.0.0.1', port: 6092 })
   assert.throws(() => plain.check(there), /would be sent unencrypted to 10\.0\.0\.1:6092/)
@@ -60,7 +60,7 @@ test('a password is not sent in plain text to another machine, unless somebody w
   wanted.check(there)
 })
 
-test('addresses may be as browsers show them', () => {
+test('addresses may be given as URLs', () => {
   const addresses = [there, { host: '::1', port: 1 }]
   assert.deepEqual(httpAddresses('https://10.0.0.1:6092/, HTTPS://[::1]:1', 'x'), { addresses, scheme: 'https' })
   assert.throws(() => httpAddresses('https://a:1,b:1', 'x'), /the same scheme/)

@@ -1,5 +1,5 @@
-// How the commands let themselves in over HTTP: with the token of the nodes, or as `--command-config` says it for Kafka's protocol, too:
-// whom to trust, a certificate, a user and a password.
+// How commands authenticate to the HTTP API: with the nodes' bearer token, or with the truststore, certificate, user and password
+// that `--command-config` also sets for the Kafka protocol.
 
 import { type Address, parseAddresses, positive } from '../../base/given-values.ts'
 import { Failure, usage } from '../../base/failure.ts'
@@ -14,7 +14,7 @@ import { type CommandConfig, HTTP_PROPERTY } from './command-config.ts'
 import { absolutePath } from '../paths.ts'
 import { HTTP_TOKEN, readSecret } from '../options/secret.ts'
 
-/** Where a development cluster of three answers. */
+/** The HTTP addresses of a default three-node development cluster. */
 export const DEFAULT_HTTP = '127.0.0.1:6092,127.0.0.1:6093,127.0.0.1:6094'
 export const TIMEOUT_DEFAULT_S = 10
 
@@ -42,11 +42,11 @@ type Scheme = 'http' | 'https'
 
 interface HttpAddresses {
   readonly addresses: readonly Address[]
-  /** Undefined where they do not say it. */
+  /** Undefined if the addresses have no scheme. */
   readonly scheme: Scheme | undefined
 }
 
-/** `host:port,…`, or as browsers show them. */
+/** Parses comma-separated addresses, each either `host:port` or an http(s) URL. `place` names the option in errors. */
 export function httpAddresses(text: string, place: string): HttpAddresses {
   const schemes = new Set<Scheme | undefined>()
   const bare = text.split(',').map((part) => {
@@ -58,11 +58,11 @@ export function httpAddresses(text: string, place: string): HttpAddresses {
   return { addresses: parseAddresses(bare.join(), place), scheme: [...schemes][0] }
 }
 
-/** What every call to the nodes has. */
+/** The TLS settings and authentication headers for every HTTP request to the nodes. */
 export interface Entry extends Pick<HttpCall, 'tls' | 'headers'> {
-  /** Fails where it would tell others on the way a password. */
+  /** Throws if a request to this address would send a password unencrypted over the network. */
   check(address: Address): void
-  /** Fails where others on the way could read secrets in the answer. */
+  /** Throws if secrets in a response from this address would cross the network unencrypted. */
   checkSecrets(address: Address): void
 }
 
@@ -79,7 +79,7 @@ export async function entryOf(
   const guard =
     (what: string) =>
     ({ host, port }: Address): void => {
-      // Who writes http:// wants it so.
+      // An explicit http:// opts in to plaintext.
       if (encrypts || scheme === 'http' || isLoopback(host)) return
       const at = hostPort({ host, port })
       throw new Failure(
@@ -88,7 +88,7 @@ export async function entryOf(
       )
     }
   const open = { ...tls, check: () => undefined, checkSecrets: guard('user credentials') }
-  // A login that is given with the command counts before a token that the environment names.
+  // Credentials from an explicit --command-config take precedence over a token file named in the environment.
   const isToldLogin = login !== undefined && access.commandConfig !== undefined
   const path = access.tokenFile ?? (isToldLogin ? '' : world.environment[TOKEN_ENVIRONMENT])
   if (path !== undefined && path !== '') {
@@ -107,7 +107,7 @@ export const LOGIN_HINT =
   'the HTTP API requires authentication; give a token with --token-file, or sasl.username and ' +
   `sasl.password with --command-config ($${COMMAND_CONFIG_ENVIRONMENT})`
 
-/** What it may be where a connection came to nothing. */
+/** Returns a hint at the likely TLS cause of a connection error, or an empty string. */
 export function encryptionHint(message: string, truststore = truststoreHint()): string {
   if (/wrong version|packet length|EPROTO/i.test(message)) {
     return ' (does that port use TLS? If not, use http://host:port)'

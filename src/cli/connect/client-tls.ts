@@ -11,7 +11,7 @@ import {
   versionsFrom,
 } from '../../security/store-settings.ts'
 
-/** Fails with DiskError, or with a usage failure where there is no such file. */
+/** Reads a file. Throws DiskError, or a usage error if the file does not exist. */
 export type FileReader = (path: string) => Promise<Uint8Array>
 
 /** The properties of keystores and truststores. */
@@ -30,7 +30,7 @@ export const STORE_PROPERTIES: readonly string[] = [
   'ssl.truststore.type',
 ]
 
-/** They tune the TLS of Java. */
+/** Properties that only tune Java's TLS implementation. They are accepted and ignored. */
 export const JAVA_TLS_PROPERTIES: readonly string[] = [
   'ssl.keymanager.algorithm',
   'ssl.protocol',
@@ -39,11 +39,11 @@ export const JAVA_TLS_PROPERTIES: readonly string[] = [
   'ssl.trustmanager.algorithm',
 ]
 
-/** For an error message. Without its separator, a line has its value in its name. */
+/** Redacts a property name for an error message: a line that lacks its separator is parsed with the secret as part of the name. */
 export const withoutSecret = (name: string): string =>
   name.replace(/(password|secret|auth\.token|user\.info).+/s, '$1…')
 
-/** Fails (exit code 2) with what is wrong in the file at `path`. */
+/** Builds the TLS settings from the properties of the file at `path`. Throws a usage error (exit code 2) if they are invalid. */
 export async function tlsFrom(path: string, given: SettingText, read: FileReader): Promise<ConnectTls> {
   const text = await withSeparateFiles(given, read)
   const files = new Map<string, Uint8Array>()
@@ -63,7 +63,7 @@ export async function tlsFrom(path: string, given: SettingText, read: FileReader
   }
 }
 
-/** librdkafka has the certificate and its key in a file each. */
+/** Supports librdkafka's settings, which name separate files for the certificate and its key. */
 async function withSeparateFiles(given: SettingText, read: FileReader): Promise<SettingText> {
   const certificate = given('ssl.certificate.location')
   const key = given('ssl.key.location')

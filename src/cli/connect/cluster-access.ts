@@ -1,5 +1,5 @@
-// How the commands reach a cluster: where it is (`--bootstrap`, CHRONIK_BOOTSTRAP, 127.0.0.1:9092), and what to tell
-// a person when it can't be reached or refuses.
+// Connects commands to a cluster: finds its address (`--bootstrap`, CHRONIK_BOOTSTRAP, 127.0.0.1:9092), and explains connection and
+// request errors to the user.
 
 import type { Command } from 'commander'
 import { positive, type Address, parseAddresses } from '../../base/given-values.ts'
@@ -20,15 +20,15 @@ const DEFAULT_BOOTSTRAP = '127.0.0.1:9092'
 
 export interface AccessOptions {
   readonly bootstrap?: string
-  /** Path of a file. */
+  /** The path of a client properties file. */
   readonly commandConfig?: string
-  /** Seconds, as text. */
+  /** The timeout in seconds, unparsed. */
   readonly timeout?: string
 }
 
 const TIMEOUT_DEFAULT_S = 30
 
-/** Adds the options that every command here has. */
+/** Adds the connection options that all Kafka client commands share. */
 export function withAccess(command: Command): Command {
   return command
     .option(
@@ -44,7 +44,7 @@ export function withAccess(command: Command): Command {
     .option('--timeout <seconds>', `time to wait for the cluster (default: ${TIMEOUT_DEFAULT_S})`)
 }
 
-/** Runs `action` with a cluster that is known to answer; what goes wrong becomes a Failure that says what to do. */
+/** Connects to the cluster and runs `action`. Client errors become a `Failure` that says what to do. */
 export async function withCluster<T>(
   world: DataWorld,
   options: AccessOptions,
@@ -61,9 +61,9 @@ export async function withCluster<T>(
   })
   let isConnected = false
   try {
-    // Fails at once where nothing answers; from here on, a node that is away for a moment is waited for.
+    // Fail at once if no bootstrap server responds. Later requests retry while a node is briefly down.
     await cluster.refresh([]).catch((error: unknown) => {
-      // The node may have died with this request, and another bootstrap address may respond.
+      // The node may have died during this request, and another bootstrap address may respond.
       if (error instanceof RequestError && error.fault === 'lost') return cluster.refresh([])
       throw error
     })
@@ -86,7 +86,7 @@ export function timeoutMsOf({ timeout }: AccessOptions): number {
   return positive(timeout ?? `${TIMEOUT_DEFAULT_S}`, '--timeout') * 1000
 }
 
-/** Undefined where there is none. */
+/** Reads the client properties file. Returns undefined if neither the option nor the environment names one. */
 export async function commandConfigOf(
   world: Pick<DataWorld, 'environment' | 'readFile'>,
   { commandConfig }: Pick<AccessOptions, 'commandConfig'>,
@@ -109,12 +109,13 @@ export function givenBootstrap(
 }
 
 /**
- * Milliseconds since 1970 of a time as people write it, or a usage failure that names the place. Who calls says how it was understood.
+ * Parses a user-supplied time into Unix milliseconds, or throws a usage error that names the option `place`. The caller should print
+ * how the time was interpreted.
  */
 export function timeMs(text: string, place: string, { env }: Pick<DataWorld, 'env'>): number {
   const found = parsePointInTime(text, { nowMs: env.clock.nowMs(), offsetMs: localOffsetMs })
   if (!found.ok) throw usage(`${place}: ${found.message}`)
-  // Below 0, times mean something else to Kafka.
+  // Negative timestamps have special meanings in Kafka.
   return Math.max(0, found.timeMs)
 }
 
@@ -123,7 +124,7 @@ export function collect(value: string, before: readonly string[] = []): string[]
   return [...before, value]
 }
 
-/** `name=value`, or a usage failure that names the place. */
+/** Splits `name=value`, or throws a usage error that names the option `place`. */
 export function assignment(text: string, place: string): [string, string] {
   const at = text.indexOf('=')
   if (at <= 0) throw usage(`${place}: ${text} is not of the form name=value`)

@@ -20,13 +20,13 @@ export interface Attempt {
   readonly isConnected: boolean
   readonly usesTls: boolean
   readonly usesSasl: boolean
-  /** Another command for the same cluster. */
+  /** Formats a suggested command line that targets the same cluster. */
   readonly suggest: (words: string) => string
-  /** For a second cluster, which other options select. */
+  /** Overrides the option names in hints, for a second cluster that other options select. */
   readonly flags?: typeof FLAGS
 }
 
-/** Returns other errors unchanged. */
+/** Converts a client error into a `Failure` with a hint. Returns other errors unchanged. */
 export function explained(error: unknown, attempt: Attempt): unknown {
   const failure = (text: string): Failure => new Failure(visibleText(text), { cause: error })
   if (error instanceof RequestError) return failure(requestText(error, attempt))

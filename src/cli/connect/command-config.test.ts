@@ -1,4 +1,4 @@
-// Commands let themselves in with the file that Kafka's tools take, or that of librdkafka.
+// Tests that commands authenticate with a client properties file of Kafka's tools or of librdkafka.
 
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
@@ -22,7 +22,7 @@ const own = authority.identity('node')
 const client = authority.identity('client')
 const TRUSTED = file('authority.pem', authority.certificate)
 
-test('a command gets in with what the file says, and without it hears what is missing', async () => {
+test("a command authenticates with the file's settings, and without the file reports what is missing", async () => {
   const node = await Chronik.start({
     listeners: [{ name: 'SSL', securityProtocol: 'SSL', host: '127.0.0.1', port: 0 }],
     config: {
@@ -58,7 +58,7 @@ test('a command gets in with what the file says, and without it hears what is mi
   }
 })
 
-test('what is wrong in the file says what to do', async () => {
+test('errors in the file say what to do', async () => {
   const read = (text: string) =>
     readCommandConfig('client', (path) => Promise.resolve(Buffer.from(path === 'client' ? text : 'nothing')))
   for (const [text, message] of [

@@ -1,5 +1,5 @@
-// How a command lets itself into a cluster, from a file that Kafka's tools and those of librdkafka (`kcat -F`) take as well:
-// `security.protocol`, `ssl.truststore.location` and so on.
+// Reads a command's TLS and SASL settings (`security.protocol`, `ssl.truststore.location` and so on) from a client properties file in
+// the format of Kafka's tools or of librdkafka (`kcat -F`).
 
 import type { ConnectionOptions } from '../../client/connection.ts'
 import type { ClientLogin } from '../../client/login.ts'
@@ -19,24 +19,24 @@ import { nearest } from '../../base/nearest.ts'
 import { parseProperties } from '../options/properties.ts'
 
 export interface CommandConfig {
-  /** What each connection to the cluster is opened with. */
+  /** The TLS and SASL settings for every connection to the cluster. */
   readonly connection: Pick<ConnectionOptions, 'tls' | 'login'>
   readonly protocol: SecurityProtocol
-  /** The file with the certificates to trust; undefined: those of the well-known authorities. */
+  /** The path of the truststore. Undefined means that the well-known public CAs are trusted. */
   readonly authorities: string | undefined
-  /** `bootstrap.servers`, where the file has it. */
+  /** `bootstrap.servers`, if the file sets it. */
   readonly bootstrap: string | undefined
-  /** `chronik.http`, which other clients pass over: where the nodes answer HTTP. */
+  /** `chronik.http`: the nodes' HTTP addresses. Other clients ignore this property. */
   readonly http: string | undefined
-  /** Any property by its name. */
+  /** Looks up any property by name. */
   readonly text: SettingText
-  /** Of all properties in the file. */
+  /** The names of all properties in the file. */
   readonly names: readonly string[]
 }
 
 export const HTTP_PROPERTY = 'chronik.http'
 
-/** Names of librdkafka, and what they are to Java. */
+/** Maps librdkafka's property names to those of the Java client. */
 const OTHER_NAMES: Readonly<Record<string, string>> = {
   'metadata.broker.list': 'bootstrap.servers',
   'ssl.ca.location': 'ssl.truststore.location',
@@ -46,7 +46,7 @@ const OTHER_NAMES: Readonly<Record<string, string>> = {
   'sasl.mechanisms': 'sasl.mechanism',
 }
 
-/** When Java renews a token, and how long it waits for one. */
+/** Java client properties for token refresh and login timeouts. They are accepted and ignored. */
 const LOGIN_TIMING = /^sasl\.login\.(refresh|retry|connect|read)\./
 
 const KNOWN: readonly string[] = [
@@ -61,7 +61,7 @@ const KNOWN: readonly string[] = [
   ...STORE_PROPERTIES,
 ]
 
-/** Fails (exit code 2) with what is wrong in the file at `path`. */
+/** Reads the client properties file at `path`. Throws a usage error (exit code 2) if it is invalid. */
 export async function readCommandConfig(path: string, read: FileReader): Promise<CommandConfig> {
   const texts = new Map<string, string>()
   for (const { name, text } of propertiesIn(path, await read(path))) {
@@ -87,7 +87,7 @@ export async function readCommandConfig(path: string, read: FileReader): Promise
   }
 }
 
-/** Java has no such names, and librdkafka takes what stands behind them as it is. */
+/** Properties that only librdkafka has. It takes their values verbatim, without Java's escapes. */
 const AS_IT_IS = /^\s*sasl\.(?:username|password|oauthbearer\.client\.secret)\s*=(.*)$/
 
 function propertiesIn(path: string, bytes: Uint8Array) {
@@ -105,7 +105,7 @@ function propertiesIn(path: string, bytes: Uint8Array) {
   }
 }
 
-/** Other settings tune clients that this one is not. One for security must not be left out unawares. */
+/** Rejects unknown security properties, which must not be ignored silently. Other unknown properties only tune other clients. */
 function checkName(path: string, name: string): void {
   if (KNOWN.includes(name) || !/^(ssl|sasl|security|enable\.ssl)\./.test(name)) return
   if (JAVA_TLS_PROPERTIES.includes(name) || LOGIN_TIMING.test(name)) return
@@ -128,7 +128,7 @@ async function saslLogin(path: string, text: SettingText, read: FileReader): Pro
   return bearerLoginIn(path, text, read)
 }
 
-/** Java's clients leave the check out where the setting is empty, librdkafka's where it is `none`. */
+/** Whether to verify host names. The Java client disables the check with an empty value, librdkafka with `none`. */
 function checksNames(path: string, algorithm = 'https'): boolean {
   if (algorithm === '' || algorithm === 'none') return false
   if (algorithm.toLowerCase() === 'https') return true

@@ -6,7 +6,7 @@ const read = (settings: Readonly<Record<string, string>>) =>
   loginIn('client.properties', (name) => settings[name] ?? '')
 const SCRAM = 'org.apache.kafka.common.security.scram.ScramLoginModule required'
 
-test('a login as Java writes it, and as librdkafka does', () => {
+test('parses SASL credentials in the Java and librdkafka formats', () => {
   const login = { mechanism: 'SCRAM-SHA-256', user: 'alice', password: 'a "b" \\; =' }
   const mechanism = { 'sasl.mechanism': 'SCRAM-SHA-256' }
   const jaas = `${SCRAM} username="alice" password="a \\"b\\" \\\\; =";`
@@ -20,7 +20,7 @@ test('a login as Java writes it, and as librdkafka does', () => {
   })
 })
 
-test('what is wrong is said without the password', () => {
+test('error messages do not contain the password', () => {
   const refused = (settings: Readonly<Record<string, string>>, reason: RegExp) =>
     assert.throws(
       () => read(settings),

@@ -1,10 +1,11 @@
-// The login in a file of settings for clients, as Java's clients have it (`sasl.jaas.config`), or librdkafka's (`sasl.username`).
+// Parses the SASL credentials of a client properties file, in the Java client's form (`sasl.jaas.config`) or librdkafka's
+// (`sasl.username`).
 
 import { type PasswordLogin, LOGIN_MECHANISMS } from '../../client/login.ts'
 import { parseJaas } from '../../base/config/jaas.ts'
 import { usage } from '../../base/failure.ts'
 
-/** The properties that stand for each setting of OAUTHBEARER. */
+/** The property names accepted for each OAUTHBEARER setting. */
 export const OAUTH_PROPERTIES = {
   url: ['sasl.oauthbearer.token.endpoint.url'],
   clientId: ['sasl.oauthbearer.client.credentials.client.id', 'sasl.oauthbearer.client.id'],
@@ -14,12 +15,12 @@ export const OAUTH_PROPERTIES = {
   urlEncode: ['sasl.oauthbearer.header.urlencode'],
   authorities: ['https.ca.location'],
   classes: ['sasl.login.callback.handler.class', 'sasl.oauthbearer.jwt.retriever.class'],
-  /** The URL implies the method, and this client does not look into a token. */
+  /** Accepted and ignored: the URL implies the method, and this client does not inspect tokens. */
   implied: ['sasl.oauthbearer.method', 'sasl.oauthbearer.scope.claim.name', 'sasl.oauthbearer.sub.claim.name'],
 } as const
 export type OAuthSetting = keyof typeof OAUTH_PROPERTIES
 
-/** `text`: of a setting, '' where it is not there. Fails (exit code 2) with what is wrong in the file at `path`. */
+/** `text` returns a property's value, or '' if unset. Throws a usage error (exit code 2) if the file at `path` is invalid. */
 export function loginIn(path: string, text: (name: string) => string): PasswordLogin {
   const given = text('sasl.mechanism')
   const mechanism = LOGIN_MECHANISMS.find((one) => one === (given || 'SCRAM-SHA-512').toUpperCase())

@@ -10,7 +10,7 @@ import { type FileReader, JAVA_TLS_PROPERTIES, STORE_PROPERTIES, tlsFrom, withou
 import { jaasOptions, OAUTH_PROPERTIES, type OAuthSetting } from './login-config.ts'
 import { textOfFile } from '../text-encoding.ts'
 
-/** The options of `sasl.jaas.config` that stand for each setting. */
+/** The `sasl.jaas.config` option names accepted for each setting. */
 const JAAS_NAMES: Readonly<Partial<Record<OAuthSetting, readonly string[]>>> = {
   url: ['oauth.token.endpoint.uri'],
   clientId: ['clientId', 'oauth.client.id'],
@@ -18,11 +18,11 @@ const JAAS_NAMES: Readonly<Partial<Record<OAuthSetting, readonly string[]>>> = {
   scope: ['scope', 'oauth.scope'],
 }
 
-/** Java classes whose behaviour this client has. */
+/** Java classes whose behavior this client implements. */
 const BUILT_IN_CLASS =
   /^$|\.(OAuthBearer(Unsecured)?LoginCallbackHandler|JaasClientOauthLoginCallbackHandler|(Default|File|ClientCredentials)JwtRetriever)$/
 
-/** Strimzi's options for extensions, for timing, and for how Java looks into a token. */
+/** Strimzi's options for SASL extensions, timeouts and token inspection. */
 const OTHER_STRIMZI_OPTION =
   /^oauth\.(sasl\.extension\.|(connect|read)\.timeout\.|http\.retr|username\.claim$|access\.token\.is\.jwt$)/
 
@@ -39,7 +39,7 @@ interface Settings {
   readonly setting: (name: OAuthSetting) => string
 }
 
-/** Fails (exit code 2) with what is wrong in the file at `path`. */
+/** Builds the OAUTHBEARER login. Throws a usage error (exit code 2) if the file at `path` is invalid. */
 export async function bearerLoginIn(path: string, text: SettingText, read: FileReader): Promise<OAuthLogin> {
   const jaas = jaasOptions(path, text('sasl.jaas.config'))
   const setting = (name: OAuthSetting): string =>
@@ -112,7 +112,7 @@ function unsecuredSource({ path, jaas }: Settings): TokenSource {
   const claims = [
     ...withPrefix(jaas, /^unsecuredLoginStringClaim_/),
     ...withPrefix(jaas, /^unsecuredLoginNumberClaim_/).map(([name, value]) => [name, Number(value)]),
-    // A list begins with its delimiter.
+    // The first character of a list claim is its delimiter.
     ...withPrefix(jaas, /^unsecuredLoginListClaim_/).map(([name, value]) => [
       name,
       value.slice(1).split(value.charAt(0)),
@@ -123,7 +123,7 @@ function unsecuredSource({ path, jaas }: Settings): TokenSource {
   return unsecuredTokens(new NodeClock(), Object.fromEntries(claims), lifetimeS)
 }
 
-/** The options whose names have the prefix, without it. */
+/** Returns the options whose names start with the prefix, with the prefix removed. */
 function withPrefix(jaas: Settings['jaas'], prefix: RegExp): (readonly [string, string])[] {
   return [...jaas].filter(([name]) => prefix.test(name)).map(([name, value]) => [name.replace(prefix, ''), value])
 }

@@ -1,4 +1,4 @@
-// Profiles stand for the variables that the commands look at, and what is wrong in them is named.
+// Tests that profiles set the environment variables that commands read, and that errors in them are reported.
 
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
@@ -16,7 +16,7 @@ const world = (environment: Readonly<Record<string, string>> = {}) => ({
   disk: new NodeDisk(),
 })
 
-test('the file is where others keep theirs, unless it is named', () => {
+test('the file is in the standard config directory unless a variable names it', () => {
   const pathOf = (environment: Readonly<Record<string, string>>): string =>
     profilesPath({ environment, workingDirectory: '/here' })
   assert.equal(pathOf({ HOME: '/me' }), '/me/.config/chronik/profiles.toml')
@@ -24,7 +24,7 @@ test('the file is where others keep theirs, unless it is named', () => {
   assert.equal(pathOf({ CHRONIK_PROFILES: 'mine.toml' }), '/here/mine.toml')
 })
 
-test('a flag names a profile, or else a variable', () => {
+test('the profile is selected by the flag, or else by the environment', () => {
   const set = { CHRONIK_PROFILE: 'v' }
   for (const [args, environment, named] of [
     [['topic', 'list', '--profile', 'a'], set, { name: 'a', isFlag: true }],
@@ -38,7 +38,7 @@ test('a flag names a profile, or else a variable', () => {
   }
 })
 
-test('a flag says more than variables that are set, a variable with a name less', async () => {
+test('--profile overrides environment variables, which override CHRONIK_PROFILE', async () => {
   assert.deepEqual(await readProfiles(world()), new Map())
   writeFileSync(path, `${EXAMPLE}\n[test]\nbootstrap = ["a:1", "b:2"]\ncommand-config = "x"\n`)
   assert.deepEqual(await variablesOf({ name: 'production', isFlag: true }, world()), {
@@ -54,7 +54,7 @@ test('a flag says more than variables that are set, a variable with a name less'
   await assert.rejects(missing, /--profile: there is no profile tset; did you mean test\?/)
 })
 
-test('what is wrong in the file is named', async () => {
+test('errors in the file are reported', async () => {
   for (const [text, message] of [
     ['bootstrap = "a:1"', /profiles\.toml: bootstrap is not a profile; a profile looks like this/],
     ['[a]\nbootstarp = "a:1"', /unknown key bootstarp in profile a; valid keys are bootstrap, http, token-file/],

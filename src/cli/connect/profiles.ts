@@ -1,5 +1,5 @@
-// Clusters by name: a file of the user's says where each of them is. A profile stands for the environment variables that the commands
-// look at, so that all of them know it.
+// Profiles: named clusters, defined in a per-user file. A profile expands to the environment variables that commands already read, so
+// every command supports it.
 
 import type { Disk } from '../../env/disk.ts'
 import { usage } from '../../base/failure.ts'
@@ -17,7 +17,7 @@ import { readBytes, tomlIn } from '../options/toml-file.ts'
 export const PROFILE_ENVIRONMENT = 'CHRONIK_PROFILE'
 export const PROFILES_ENVIRONMENT = 'CHRONIK_PROFILES'
 
-/** What a profile may hold, and the variable that it stands for. */
+/** Maps each key of a profile to the environment variable that it sets. */
 const VARIABLES: Readonly<Record<string, string>> = {
   bootstrap: BOOTSTRAP_ENVIRONMENT,
   http: HTTP_ENVIRONMENT,
@@ -38,7 +38,7 @@ bootstrap = "10.0.0.1:9092,10.0.0.2:9092"
 http = "10.0.0.1:6092,10.0.0.2:6092"    # for chronik cluster
 token-file = "/etc/chronik/http-token"`
 
-/** Undefined where there is no home for it. */
+/** The profiles file: $CHRONIK_PROFILES, or chronik/profiles.toml in $XDG_CONFIG_HOME or ~/.config. */
 export function profilesPath({ environment, workingDirectory }: Omit<ProfileWorld, 'disk'>): string {
   const { HOME = '', XDG_CONFIG_HOME = '' } = environment
   const given = environment[PROFILES_ENVIRONMENT]
@@ -46,7 +46,7 @@ export function profilesPath({ environment, workingDirectory }: Omit<ProfileWorl
   return absolutePath(given ?? `${config}/chronik/profiles.toml`, { workingDirectory })
 }
 
-/** Empty where there is no file. Fails with what is wrong in it. */
+/** Returns an empty map if the file does not exist. Throws a usage error if it is invalid. */
 export async function readProfiles(world: ProfileWorld): Promise<Profiles> {
   const path = profilesPath(world)
   if ((await world.disk.stat(path)) === undefined) return new Map()
@@ -73,7 +73,7 @@ function checked(path: string, name: string, profile: unknown): Readonly<Record<
   )
 }
 
-/** The name that a command line, or else the environment, gives; undefined where neither does. */
+/** Returns the profile name from the command line, or else from the environment, or undefined if neither has one. */
 export function profileNameOf(
   args: readonly string[],
   environment: ProfileWorld['environment'],
@@ -88,8 +88,8 @@ export function profileNameOf(
 }
 
 /**
- * The variables that a profile stands for. A name on the command line says more than variables that are set, and these say more than
- * a name in a variable.
+ * Returns the environment variables that a profile sets. A profile named on the command line overrides variables that are already
+ * set, and those override a profile named in the environment.
  */
 export async function variablesOf(
   { name, isFlag }: { readonly name: string; readonly isFlag: boolean },

@@ -1,16 +1,16 @@
-// Puts what a profile stands for into the environment of this process, where every command looks. Loaded only for those who name one.
+// Applies a profile to this process's environment, which every command reads. Loaded only if a profile is named.
 
 import { NodeDisk } from '../../env/node/node-disk.ts'
 import { profileNameOf, variablesOf } from './profiles.ts'
 
-/** Fails (Failure) where there is no such profile. */
+/** Throws `Failure` if the named profile does not exist. */
 export async function applyProfile(args: readonly string[]): Promise<void> {
   const { env: environment } = process
-  // A line that is being typed names the cluster whose topics are looked for, but not with its last word, which is yet to be completed.
+  // During shell completion, take the profile from the line being typed, but ignore its last word, which is incomplete.
   const isTyped = args[0] === 'completion'
   const own = isTyped ? args.slice(0, -1).filter((arg) => arg !== '--') : args
   const named = profileNameOf(own, environment)
-  // `start` takes its own settings from the environment, and `profile` tells of all.
+  // `start` reads node settings from the environment, and `profile` lists all profiles, so neither applies one.
   if (named === undefined || ['start', 'dev', 'profile', 'help'].includes(args[0] ?? '')) return
   const world = { environment, workingDirectory: process.cwd(), disk: new NodeDisk() }
   Object.assign(environment, await variablesOf(named, world))

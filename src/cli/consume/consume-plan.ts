@@ -1,4 +1,4 @@
-// What `chronik consume` was asked for: which records, of which partitions, from where on, and how they are printed.
+// Turns the options of `chronik consume` into a plan: which partitions and records to read, where to start, and how to print.
 
 import { messageOfError } from '../../base/error-text.ts'
 import { describeTopics, listTopics } from '../../client/admin/topics.ts'
@@ -43,12 +43,12 @@ export interface ConsumeOptions extends AccessOptions, AdminAccess, WhereOptions
   readonly quiet?: boolean
 }
 
-/** A place in every partition; `last`: so many records before its end. */
+/** A position that applies to every partition. `last` means that many records before the end. */
 export type Place = StartFrom | { readonly last: number }
 
 export interface SharePlan {
   readonly groupId: string
-  /** Undefined: the records are printed. */
+  /** The program to run for each record. If undefined, the records are printed. */
   readonly command:
     | {
         readonly program: string
@@ -59,7 +59,7 @@ export interface SharePlan {
 }
 
 export interface Plan {
-  /** Names; with `regex`, patterns of whole names. */
+  /** Topic names or, with `regex`, patterns that must match whole names. */
   readonly topics: readonly string[]
   readonly regex: boolean
   readonly from: Place
@@ -163,16 +163,16 @@ function printerOf(given: ConsumeOptions): Plan['print'] {
   return (record) => lineFromRecord(record, output)
 }
 
-/** `option` is named where `text` is no place. */
+/** Parses a position: beginning, end, an offset, -N or a date. `option` is named in the error if `text` is invalid. */
 export function placeOf(text: string, option: string, world: DataWorld): Place {
   if (text === 'beginning' || text === 'end') return text
-  // Kafka's words for them.
+  // Accept Kafka's terms too.
   if (text === 'earliest' || text === 'latest') return text === 'latest' ? 'end' : 'beginning'
   const offset = /^(?:offset:)?(\d+)$/.exec(text)?.[1]
   if (offset !== undefined) return { offset: wholeNumber(offset, option) }
   if (/^-\d+$/.test(text)) return { last: wholeNumber(text.slice(1), option) }
   const date = text.replace(/^timestamp:/, '')
-  // Without a digit, it was hardly meant to be a date.
+  // Parse it as a date only if it resembles one, so that other text gets the general error below.
   if (date !== text || /\d|day|^(now|tomorrow)\b/i.test(text)) return { timestampMs: timeMs(date, option, world) }
   throw usage(`${option}: expected beginning, end, an offset or a date, but got ${text}`)
 }
@@ -193,7 +193,7 @@ export async function partitionsOf(cluster: Cluster, plan: Plan, listCommand: st
   })
 }
 
-/** Those that there are now. Internal ones have to be meant: their names begin with `__`. */
+/** Returns the existing topics that match. Internal topics match only patterns that begin with `__`. */
 async function matching(cluster: Cluster, patterns: readonly string[], listCommand: string): Promise<TopicInfo[]> {
   const tests = patterns.map((text) => ({ text, pattern: patternOf(text) }))
   const all = await listTopics(cluster)
@@ -215,7 +215,7 @@ function patternOf(text: string): RegExp {
   }
 }
 
-/** Where to begin in each partition. Without a reader's `isolation`, `last` counts open transactions but not aborted ones. */
+/** Resolves each partition's start position. If `isolation` is omitted, `last` counts open transactions but not aborted ones. */
 export async function startsOf(
   cluster: Cluster,
   partitions: readonly TopicPartition[],

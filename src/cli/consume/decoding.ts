@@ -52,7 +52,7 @@ export class ConsumeDecoding {
     return printed
   }
 
-  /** Call it for each record that is printed. */
+  /** Prints the record's decoding warnings and errors. Call it for each record that is printed. */
   report({ topic, partition, offset, decoded }: PrintedRecord): void {
     for (const one of this.#parts) {
       const warning = decoded?.[one]?.warning
@@ -73,7 +73,7 @@ export class ConsumeDecoding {
     if (this.#failed === WARNINGS_MAX) this.#world.say('further decoding errors are only counted')
   }
 
-  /** A calling script must not mistake raw bytes for JSON. */
+  /** Throws if any record failed to decode, so that a calling script does not mistake raw bytes for JSON. */
   failIfIncomplete(): void {
     if (this.#failed === 0) return
     throw new Failure(`${plural(this.#failed, 'record')} could not be decoded; the output has the raw bytes instead`)

@@ -1,4 +1,4 @@
-// When `chronik consume` says what its conditions could not test: at the end, and once earlier while it follows a topic without an end.
+// Prints the warnings about records that `--where` could not test: at the end, and once earlier when following a topic indefinitely.
 
 import type { Plan } from './consume-plan.ts'
 import type { DataWorld } from '../data-world.ts'

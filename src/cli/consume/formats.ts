@@ -27,7 +27,7 @@ export class ConsumeFormats {
     this.#unhinted = new Set(hinted.filter((part) => formats[part] === undefined))
   }
 
-  /** Replaces the parts that have a format with their text. What does not fit stays as it is. */
+  /** Replaces the key and value with their text if they have a format. Bytes that do not match the format stay unchanged. */
   decode(record: PrintedRecord): PrintedRecord {
     if ((this.#formats.key ?? this.#formats.value) === undefined) return record
     const primitives = primitivesOf(record, this.#formats)
@@ -38,7 +38,7 @@ export class ConsumeFormats {
     return { ...record, key: bytesOf('key'), value: bytesOf('value'), primitives }
   }
 
-  /** Call it for each record that is printed. */
+  /** Prints the record's format hints and errors. Call it for each record that is printed. */
   report(record: PrintedRecord): void {
     if (this.#printed++ < HINTED_RECORDS) this.#hint(record)
     const { topic, partition, offset, primitives } = record
@@ -50,7 +50,7 @@ export class ConsumeFormats {
     if (this.#failed === WARNINGS_MAX) this.#world.say('further decoding errors are only counted')
   }
 
-  /** A calling script must not mistake raw bytes for text. */
+  /** Throws if any record did not match its format, so that a calling script does not mistake raw bytes for text. */
   failIfIncomplete(): void {
     if (this.#failed === 0) return
     throw new Failure(

@@ -1,4 +1,4 @@
-// `chronik consume --group` behind the transaction of an application that was killed after it had sent its offsets.
+// Tests `chronik consume --group` when it is blocked by the open transaction of an application that was killed after sending offsets.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import { TransactionalProducer } from '../../client/transactions/transactional-p
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { SimCommands } from '../testing/sim-commands.ts'
 
-test('consume says that it waits for pending offsets, and --until-end keeps to --timeout', async () => {
+test('consume says that it waits for pending offsets, and --until-end respects --timeout', async () => {
   const config = {
     'transaction.state.log.num.partitions': '1',
     'offsets.topic.num.partitions': '1',

@@ -6,7 +6,7 @@ import { visibleText } from '../../base/visible-text.ts'
 import type { Plan } from './consume-plan.ts'
 import type { DataWorld } from '../data-world.ts'
 
-/** A live application's transaction ends sooner, and is not worth a message. */
+/** Shorter waits are not reported, because a live application's transaction ends within this time. */
 const SILENT_MS = 1000
 
 export class PendingOffsetsWait {

@@ -1,4 +1,4 @@
-// What a queue worker tells its user about the group: where a new group has started, and why the queue does not become empty.
+// Messages from a share group worker to its user: where a new group starts reading, and why the queue does not drain.
 
 import { describeConfig } from '../../client/admin/configs.ts'
 import { isTransient, KafkaError } from '../../client/client-error.ts'
@@ -27,7 +27,10 @@ export class QueueNotices {
     this.#options = options
   }
 
-  /** Call it before joining. Unlike `chronik consume` otherwise, a share group skips the records that are already there. */
+  /**
+   * Finds the topics that the group has not read yet. Call it before joining. Unlike plain `chronik consume`, a share group skips
+   * existing records.
+   */
   async findNewTopics(): Promise<void> {
     const { cluster, groupId, partitions } = this.#options
     try {
@@ -35,7 +38,7 @@ export class QueueNotices {
       const reset = configs.find(({ name }) => name === 'share.auto.offset.reset')
       if (reset?.isDefault !== true) return
     } catch (error) {
-      // A worker needs no ACL for configs. Whatever else is wrong, joining the group reports it.
+      // A worker need not have an ACL for configs. Joining the group reports any other problem.
       if (error instanceof KafkaError) return
       throw error
     }
@@ -60,7 +63,7 @@ export class QueueNotices {
     )
   }
 
-  /** Each reason is reported once. */
+  /** Warns of dead letters that cannot be written, once per reason. */
   reportDeadLetters(offsets: readonly QueueProgress[]): void {
     for (const { deadLetterError: reason } of offsets) {
       if (reason === null || this.#reportedReasons.has(reason)) continue

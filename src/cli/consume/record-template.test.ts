@@ -1,4 +1,4 @@
-// Formats print what they say: text as it stands, and the parts of a record.
+// Tests that --format templates print literal text and the parts of a record.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -21,7 +21,7 @@ const record: ConsumedRecord = {
 }
 const print = (format: string): string => Buffer.from(render(parseTemplate(format), record)).toString('latin1')
 
-test('every part of a record', () => {
+test('every part of a record has a placeholder', () => {
   assert.equal(print('%t %p %o %T [%k] %K %V %h'), 'orders 3 17 1769860800000 [] -1 2 a=1,b=NULL')
   assert.equal(print(String.raw`%v|%s\\n\n\t\x00%%`), '\xffA|\xffA\\n\n\t\0%')
   assert.match(print('%d'), /^2026-01-31 \d\d:\d\d:00 [+-]\d\d:\d\d$/)
@@ -31,7 +31,7 @@ test('every part of a record', () => {
   }
 })
 
-test('any text stands for itself', () => {
+test('literal text is printed unchanged', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       const escaped = text.replaceAll('\\', '\\\\').replaceAll('%', '%%')

@@ -1,11 +1,11 @@
-// What `consume --format` prints for a record: text with kcat's letters for its parts, and rpk's %v for the value.
+// The templates of `consume --format`: text with kcat's placeholders for the parts of a record, and rpk's %v for the value.
 
 import type { ConsumedRecord } from '../../client/consumer/consumer.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import { usage } from '../../base/failure.ts'
 import { jsonFromRecord } from '../record-text.ts'
 
-/** Bytes as they stand, or what a record has in their place. */
+/** A parsed template. Each element is literal bytes or a function that extracts bytes from a record. */
 export type RecordTemplate = readonly (Uint8Array | ((record: ConsumedRecord) => Uint8Array))[]
 
 const NO_BYTES = new Uint8Array(0)
@@ -31,7 +31,7 @@ const PARTS: Readonly<Record<string, (record: ConsumedRecord) => Uint8Array | st
 
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', 0: '\0', '\\': '\\' }
 
-/** The end of the year 9999. A later timestamp is in a finer unit than milliseconds, and may be beyond every date. */
+/** The end of the year 9999. A larger timestamp is in a finer unit than milliseconds and may not be a valid date. */
 const DATE_MS_MAX = 253_402_300_799_999
 
 function dateOf({ timestampMs, exactTimestamp }: ConsumedRecord): string {
@@ -43,7 +43,7 @@ function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString()
 }
 
-/** Fails with what is wrong in `text`. */
+/** Parses a --format template. Throws a usage error if it is invalid. */
 export function parseTemplate(text: string): RecordTemplate {
   if (/^(jsonl?|csv|avro|protobuf|text|raw|hex|base64)$/i.test(text)) {
     throw usage(

@@ -1,4 +1,4 @@
-// `chronik consume --share` and `chronik group` for the new types of group, against a simulated node.
+// Tests `chronik consume --share`, and `chronik group` with share and consumer-protocol groups, against a simulated node.
 
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
@@ -56,7 +56,7 @@ test('the exit code of a program accepts, releases or rejects, and its lock is r
   assert.match(said, /\n2 records accepted, 1 released, 1 rejected$/)
 })
 
-test('what is produced after a worker has announced its start is delivered', async () => {
+test('records produced after a worker has announced its start are delivered', async () => {
   await cluster.create('late', { partitions: 2 })
   await chronik.out('produce late', { input: 'old\n' })
   // A group that exists also starts at the end of a topic that is new to it.

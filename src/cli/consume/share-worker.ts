@@ -59,7 +59,7 @@ export class ShareWorker {
 
   async run(): Promise<void> {
     const { world, plan, share } = this.#options
-    // Otherwise each start of a misconfigured worker would use up a delivery of a record.
+    // Check the program first, or each start of a misconfigured worker would use up one delivery attempt of a record.
     if (share.command !== undefined) {
       const { program } = share.command
       const problem = await world.programProblem(program)
@@ -100,7 +100,7 @@ export class ShareWorker {
     }
   }
 
-  /** A worker outlasts an outage of the cluster, unless a script waits for its end. */
+  /** Keeps retrying during a cluster outage, except with --until-end, where a script is waiting for the worker to exit. */
   async #poll(recordsMax: number): Promise<SharedRecord[]> {
     const { world, plan } = this.#options
     try {
@@ -116,7 +116,7 @@ export class ShareWorker {
     const { world, plan } = this.#options
     const printed = await this.#decoded(records)
     await world.output.write(Buffer.concat(printed.map((record) => plan.print(record))))
-    // It is not known how many of them the reader got. Closing the session releases them all.
+    // If the output closed, it is unknown how many records the reader got, so accept none. Closing the session releases them.
     if (!world.output.isClosed) await this.#acknowledge(records, 'accept')
   }
 

@@ -56,16 +56,16 @@ export class WhereFilter {
     return this.#conditions.flatMap((condition) => noteOf(condition, quiet) ?? []).map(visibleText)
   }
 
-  /** Whether a record that may be a match was skipped only because it was not decoded. */
+  /** Whether a possibly matching record was skipped only because it was not decoded. */
   get needsDecoding(): boolean {
     return this.#conditions.some(({ filter }) => filter.counts.encoded > 0)
   }
 
-  /** A calling script must not mistake a partial result for a complete one. */
+  /** Throws if encoded records could not be tested, so that a calling script does not mistake a partial result for a complete one. */
   failIfUndecoded(): void {
     const encoded = this.#conditions.filter(({ filter }) => filter.counts.encoded > 0)
     if (encoded.length === 0) return
-    // A binary number can begin like a schema id. Binary neighbors without one make that the likelier cause.
+    // A binary number can begin like a schema id. If other binary records have no schema id, that is the likelier cause.
     const part = encoded.find(({ filter }) => filter.counts.binary > 0)?.part
     throw new Failure(
       part === undefined

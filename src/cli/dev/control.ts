@@ -1,5 +1,5 @@
-// How the commands reach a running supervisor: it answers HTTP on a loopback port of its own, and has noted port and token
-// in `dev.json`, which only its user may read. (A Unix socket would do, but for its path of at most 100 bytes.)
+// The control channel between commands and a running supervisor. The supervisor serves HTTP on its own loopback port, and records the
+// port and a token in `dev.json`, which only its user can read. (A Unix socket path would be limited to about 100 bytes.)
 
 import { tryParseJson } from '../../base/try-parse.ts'
 import type { Http, HttpRequest, HttpResponse } from '../../env/http.ts'
@@ -11,7 +11,7 @@ import type { DevNodeStatus } from './dev-node.ts'
 
 const PATH = '/dev'
 const HOST = '127.0.0.1'
-/** Longer than a supervisor waits for a node to end. */
+/** Longer than the supervisor waits for a node to exit. */
 const TIMEOUT_MS = 20_000
 
 export interface ControlNote {
@@ -25,7 +25,7 @@ export interface DevStatus {
   readonly nodes: readonly DevNodeReport[]
 }
 
-/** What is asked; `nodes` 'all' stands for every one. */
+/** A request to the supervisor. `nodes: 'all'` selects every node. */
 export type ControlRequest =
   | { readonly action: 'status' }
   | { readonly action: DevAction; readonly nodes: readonly number[] | 'all' }
@@ -83,7 +83,7 @@ function json(status: number, answer: Answer): HttpResponse {
   return { status, contentType: 'application/json', body: JSON.stringify(answer) }
 }
 
-/** Undefined where no supervisor answers at what was noted. Fails with what the supervisor refuses. */
+/** Returns undefined if no supervisor responds at the recorded port. Throws `Failure` if the supervisor rejects the request. */
 export async function askSupervisor(
   callHttp: CallHttp,
   { port, token }: ControlNote,
@@ -95,7 +95,7 @@ export async function askSupervisor(
       { method: 'POST', path: PATH, body: { ...request, token }, timeoutMs: TIMEOUT_MS },
     )
     const answer = tryParseJson(body)
-    // Somebody else has the port by now.
+    // Another program now uses the port.
     if (status !== 200 || typeof answer !== 'object' || answer === null) return undefined
     const { error } = answer as Answer
     if (error === undefined) return answer

@@ -1,4 +1,4 @@
-// What a development cluster says of itself once all its nodes serve clients.
+// The banner that a development cluster prints once all its nodes serve clients.
 
 import { REGISTRY_PATH } from '../../admin/api-path.ts'
 import { hostPort } from '../../base/hosts.ts'
@@ -13,14 +13,14 @@ import type { DevWorld } from './dev-world.ts'
 import { bootstrapOf } from './layout.ts'
 
 export const DEFAULT_DIRECTORY = 'chronik-dev'
-/** Where a cluster is looked for; `npm start` keeps its own in the second. */
+/** The directories searched for a running cluster. `npm start` uses the second. */
 export const USUAL_DIRECTORIES: readonly string[] = [DEFAULT_DIRECTORY, 'data']
 
 export interface DevFacts {
   readonly directory: { readonly path: string }
-  /** It holds data of an earlier start. */
+  /** Whether the directory holds data from an earlier run. */
   readonly kept: boolean
-  /** Where the files are with which clients get in; undefined: everybody does. */
+  /** The directory with the client credential files. Undefined if the cluster is not secured. */
   readonly secure: string | undefined
 }
 
@@ -69,7 +69,7 @@ export function devBanner(
   ].join('\n')
 }
 
-/** What a person pastes to make a user, and to write and read as that one. */
+/** Example commands that create a user, then produce and consume as that user. */
 function securedLines(self: string, directory: string, bootstrap: string): string[] {
   const topic = QUICKSTART_TOPIC
   return [

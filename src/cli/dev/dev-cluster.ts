@@ -1,4 +1,4 @@
-// The nodes of a development cluster together: started, looked at, told to die or pause, stopped.
+// The nodes of a development cluster as a group: starts, inspects, kills, pauses and stops them.
 
 import type { NetAddress } from '../../env/network.ts'
 import { NetError } from '../../env/network.ts'
@@ -25,19 +25,19 @@ export interface DevNodeReport extends DevNodeStatus {
   readonly raft: NetAddress
   readonly http: NetAddress
   readonly ready: boolean
-  /** Why it is not ready, where it says so. */
+  /** Why the node is not ready. Null if it is ready. */
   readonly notReady: string | null
   readonly dataDir: string
   readonly log: string
 }
 
 const READY_MS_MAX = 500
-/** A node stops within 1.8 s by itself; all of them together must be gone within 2 s. */
+/** When SIGKILL follows SIGTERM. A node stops within 1.8 s by itself, and the whole cluster must be gone within 2 s. */
 const KILL_AFTER_MS = 1500
 
 export class DevCluster {
   readonly nodes: readonly DevNode[]
-  /** Resolves with the reason when the nodes were asked for wrongly. */
+  /** Resolves with the error if a node exits with a usage error. */
   readonly refused: Promise<Failure>
   readonly #world: DevClusterWorld
 
@@ -64,7 +64,7 @@ export class DevCluster {
     )
   }
 
-  /** Null when ready. */
+  /** Returns why the node is not ready, or null if it is ready. */
   async #notReady(http: NetAddress): Promise<string | null> {
     try {
       const call = { method: 'GET', path: '/readyz', timeoutMs: READY_MS_MAX } as const
@@ -76,7 +76,7 @@ export class DevCluster {
     }
   }
 
-  /** On all of them at once. Fails with Failure, with everything that went wrong, when that is done. */
+  /** Applies the action to the nodes concurrently. Once all have settled, throws one `Failure` that lists every error. */
   async act(action: DevAction, nodeIds: readonly number[]): Promise<DevNodeStatus[]> {
     const nodes = nodeIds.map((id) => this.#node(id))
     const results = await Promise.allSettled(nodes.map(async (node) => node[action]()))
@@ -97,7 +97,7 @@ export class DevCluster {
     throw usage(`there is no node ${nodeId}; ${are} ${known}`)
   }
 
-  /** Ends every node, kindly at first. */
+  /** Stops every node with SIGTERM, then with SIGKILL after `KILL_AFTER_MS`. */
   async stop(): Promise<void> {
     const { timers } = this.#world
     const killing = timers.after(KILL_AFTER_MS, () => this.killAll())

@@ -1,4 +1,4 @@
-// One supervised node in virtual time: a crash is mended, an asked-for death is not, and whatever can't be is refused.
+// Tests one supervised node in virtual time: it is restarted after a crash but not after a requested kill, and invalid actions fail.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -96,7 +96,7 @@ class Bench {
   }
 }
 
-test('a crash is mended after 1 s, and later and later where it happens again at once', async () => {
+test('a crashed node is restarted after 1 s, with backoff if it keeps crashing', async () => {
   const bench = new Bench()
   for (const delayMs of [1000, 2000, 4000, 8000, 10_000, 10_000]) {
     const { restarts } = bench.node.status
@@ -115,7 +115,7 @@ test('a crash is mended after 1 s, and later and later where it happens again at
   assert.equal(bench.state, 'up', 'it had lived long enough to be trusted')
 })
 
-test('a crash is told with its last words; errors at once; the rest only to the log', async () => {
+test('a crash is reported with the last log lines, errors are shown at once, and the rest is only logged', async () => {
   const bench = new Bench()
   bench.say('2026-11-22T05:00:00.123Z INFO  serving')
   bench.say('2026-11-22T05:00:00.123Z ERROR the disk is full')
@@ -130,7 +130,7 @@ test('a crash is told with its last words; errors at once; the rest only to the 
   assert.deepEqual([bench.logged[0], bench.logged.length], ['--- started, pid 1', 5])
 })
 
-test('with --no-restart it stays dead until restart', async () => {
+test('with --no-restart a crashed node stays down until restart', async () => {
   const bench = new Bench({ restart: false })
   await bench.crash()
   await bench.pass(60_000)
@@ -139,7 +139,7 @@ test('with --no-restart it stays dead until restart', async () => {
   assert.equal(bench.state, 'up')
 })
 
-test('an asked-for death stays until restart', async () => {
+test('a node that was killed on request stays down until restart', async () => {
   for (const action of ['kill', 'stop'] as const) {
     const bench = new Bench()
     await bench.settle(bench.node[action]())
@@ -169,7 +169,7 @@ test('a node that waits to be started again can be killed, stopped and restarted
   assert.deepEqual(bench.trace, ['start 1', 'start 2'])
 })
 
-test('pause and resume, once each', async () => {
+test('pause and resume work, and each fails if repeated', async () => {
   const bench = new Bench()
   await bench.fails(() => bench.node.resume(), /node 2 is not paused/)
   bench.node.pause()
@@ -184,7 +184,7 @@ test('pause and resume, once each', async () => {
   assert.deepEqual(bench.trace, trace)
 })
 
-test('a node that does not stop is told of, and can be killed', async () => {
+test('a node that does not stop is reported, and can be killed', async () => {
   const bench = new Bench()
   bench.obeys = false
   await bench.fails(() => bench.node.stop(), /node 2 did not stop within 5000 ms; .*dev kill 2/)
@@ -194,14 +194,14 @@ test('a node that does not stop is told of, and can be killed', async () => {
   assert.equal(bench.state, 'killed')
 })
 
-test('restart of one that runs stops it first', async () => {
+test('restarting a running node stops it first', async () => {
   const bench = new Bench()
   await bench.settle(bench.node.restart())
   assert.deepEqual(bench.trace, ['start 1', 'SIGTERM 1', 'start 2'])
   assert.equal(bench.node.status.restarts, 1)
 })
 
-test('what was asked for wrongly is not tried again', async () => {
+test('a node that exits with a usage error is not restarted', async () => {
   const bench = new Bench()
   bench.say('chronik: --set a: there is no such setting')
   bench.end({ code: 2 })
@@ -211,7 +211,7 @@ test('what was asked for wrongly is not tried again', async () => {
   assert.deepEqual(bench.trace, ['start 1'])
 })
 
-test('retiring ends whatever there is, and nothing comes back', async () => {
+test('retiring stops the node in any state, and it is not restarted', async () => {
   const waiting = new Bench()
   await waiting.crash()
   await waiting.settle(waiting.node.retire())
@@ -227,7 +227,7 @@ test('retiring ends whatever there is, and nothing comes back', async () => {
   assert.equal(stubborn.state, 'stopped')
 })
 
-test('a restart under way does not bring back a node whose supervisor ends', async () => {
+test('a restart in progress does not bring a node back while its supervisor shuts down', async () => {
   const bench = new Bench()
   const restarting = bench.node.restart().catch(() => undefined)
   await bench.settle(bench.node.retire())

@@ -16,18 +16,18 @@ export interface DevNodeWorld {
   readonly clock: Clock
   readonly timers: Timers
   readonly startChild: (spec: ChildSpec) => Child
-  /** A line for the node's log file. */
+  /** Appends a line to the node's log file. */
   readonly log: (node: NodeLayout, line: string) => void
-  /** For the person at the terminal. */
+  /** Prints a message for the user at the terminal. */
   readonly say: (text: string) => void
 }
 
 export interface DevNodeOptions {
   readonly layout: NodeLayout
   readonly command: Pick<ChildSpec, 'program' | 'args' | 'environment'>
-  /** Whether a node that ends by itself is started again. */
+  /** Whether a node that exits by itself is restarted. */
   readonly restart: boolean
-  /** The node says that it was asked for wrongly: starting it again would not help. */
+  /** Called with the node's error output if it exits with a usage error, which a restart would not fix. */
   readonly onRefused: (words: string) => void
 }
 
@@ -37,27 +37,27 @@ export interface DevNodeStatus {
   readonly nodeId: number
   readonly pid: number | null
   readonly state: DevNodeState
-  /** Wall clock, milliseconds since 1970. */
+  /** When the state last changed, in Unix milliseconds. */
   readonly sinceMs: number
-  /** How it ended last, where it is down or waits to be started again. */
+  /** How the process last exited. Null while it is running. */
   readonly ended: string | null
   readonly restarts: number
 }
 
 const RESTART_BACKOFF = { firstMs: 1000, maxMs: 10_000 }
-/** A node that lived so long did not die "again at once". */
+/** A node that ran at least this long before crashing has its restart backoff reset. */
 const LIVED_MS = 10_000
-/** How long `stop` and `kill` wait for the end before they say that it did not come. */
+/** How long `stop` and `kill` wait for the process to exit before they fail. */
 const STOP_MS_MAX = 5000
 const LAST_WORDS_MAX = 8
 
-/** A running process and the promise of its end. */
+/** One run of the node's process, with a promise that resolves when it exits. */
 interface Life {
   readonly child: Child
   readonly startedMs: number
   readonly words: string[]
   readonly gone: PromiseWithResolvers<void>
-  /** Why it will end, once it was asked to. */
+  /** How the process was asked to exit. Undefined until then. */
   ending: 'killed' | 'stopped' | undefined
   paused: boolean
 }
@@ -73,7 +73,7 @@ export class DevNode {
   #sinceMs: number
   #deaths = 0
   #restarts = 0
-  /** The supervisor ends: a restart that is under way must not bring the node back. */
+  /** True once the supervisor is shutting down, so that a restart in progress does not bring the node back. */
   #retired = false
 
   constructor(world: DevNodeWorld, options: DevNodeOptions) {
@@ -125,12 +125,12 @@ export class DevNode {
     this.#changed()
   }
 
-  /** SIGKILL; it stays down until `restart`. Resolves when it has ended. */
+  /** Sends SIGKILL and resolves when the process has exited. The node stays down until `restart`. */
   kill(): Promise<void> {
     return this.#end('killed', (life) => life.child.signal('SIGKILL'))
   }
 
-  /** SIGTERM; it stays down until `restart`. Resolves when it has ended. */
+  /** Sends SIGTERM and resolves when the process has exited. The node stays down until `restart`. */
   stop(): Promise<void> {
     return this.#end('stopped', (life) => {
       life.child.signal('SIGTERM')
@@ -153,7 +153,7 @@ export class DevNode {
     this.#changed()
   }
 
-  /** Stops it where it runs, and starts it; it is as new: a death is soon mended again. */
+  /** Stops the node if it is running, resets its restart backoff, and starts it. */
   async restart(): Promise<void> {
     if (this.#life !== undefined) await this.stop()
     this.#deaths = 0
@@ -161,7 +161,7 @@ export class DevNode {
     this.start()
   }
 
-  /** As `stop`, of a supervisor that ends: nothing to complain about, and no patience of its own. */
+  /** Stops the node for the supervisor's shutdown. Unlike `stop`, it has no timeout and does not fail if the node is down. */
   async retire(): Promise<void> {
     this.#retired = true
     this.#cancelWaiting()
@@ -260,7 +260,7 @@ export class DevNode {
   }
 }
 
-/** A line of the log that a person should see at once. */
+/** Whether a log line is an error, which is shown to the user at once. */
 function isError(line: string): boolean {
   return /^\S+Z ERROR /.test(line) || /^\{.*"level":"error"/.test(line)
 }

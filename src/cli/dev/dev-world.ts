@@ -1,4 +1,4 @@
-// The world of `chronik dev`; tests bring their own.
+// The I/O dependencies of `chronik dev`, which tests replace.
 
 import type { Env } from '../../env/env.ts'
 import type { Http } from '../../env/http.ts'
@@ -13,9 +13,9 @@ export interface DevWorld {
   readonly workingDirectory: string
   readonly pid: number
   readonly makeEnv: () => Promise<Env>
-  /** What runs this program; the arguments of a command come after these. */
+  /** The executable and leading arguments that run this program. A command's arguments follow them. */
   readonly self: Pick<ChildSpec, 'program' | 'args'>
-  /** How a person runs it from the working directory. */
+  /** The command line with which the user runs this program from the working directory. */
   readonly selfText: string
   readonly startChild: DevNodeWorld['startChild']
   readonly callHttp: CallHttp
@@ -23,10 +23,10 @@ export interface DevWorld {
   readonly files: PrivateFiles
   readonly signals: Signals
   readonly exitNow: ExitNow
-  /** What was asked for, on standard output; a line or several. */
+  /** Prints the command's result, one or more lines, on standard output. */
   readonly print: (text: string) => void
-  /** For the person at the terminal. */
+  /** Prints a message for the user at the terminal. */
   readonly say: (text: string) => void
-  /** Asks that person; undefined where there is no terminal. */
+  /** Asks the user a yes/no question. Undefined if there is no terminal. */
   readonly ask: ((question: string) => Promise<boolean>) | undefined
 }

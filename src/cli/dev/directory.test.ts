@@ -1,4 +1,4 @@
-// The directory of a development cluster on the real disk: what it holds is never lost or ignored without a word.
+// Tests a development cluster's directory on the real disk: its data is never silently lost or ignored.
 
 import assert from 'node:assert/strict'
 import { existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs'
@@ -31,7 +31,7 @@ function failure(exitCode: 1 | 2, message: RegExp) {
   return (error: unknown) => error instanceof Failure && error.exitCode === exitCode && message.test(error.message)
 }
 
-test('the number of nodes is what the directory holds', async () => {
+test("the node count comes from the directory's contents", async () => {
   const fresh = directory('fresh')
   assert.equal(await fresh.nodeCount(undefined, 3), 3)
   assert.equal(await fresh.nodeCount(5, 3), 5)
@@ -49,7 +49,7 @@ test('the number of nodes is what the directory holds', async () => {
   assert.equal(await unnoted.nodeCount(undefined, 1), 3)
 })
 
-test('data of a single node is not taken for a cluster, and it is said what to do', async () => {
+test("a standalone node's data is not mistaken for a cluster, and the error says what to do", async () => {
   for (const name of ['checkpoint', 'journal/', 'logs/', 'chronik.json']) {
     const single = directory(`single-${name.length}`, name)
     const message = /data of a standalone node.*chronik start --data-dir .*mv .*-single.*--reset/
@@ -59,7 +59,7 @@ test('data of a single node is not taken for a cluster, and it is said what to d
   await assert.rejects(directory('file').nodeCount(1, 1), failure(1, /is a file; give a directory/))
 })
 
-test('the note is for its user alone, and a damaged one is named', async () => {
+test('dev.json is readable only by its owner, and a corrupt one is reported', async () => {
   const noted = directory('note', 'node-1/')
   const note = { nodes: 3, control: { pid: 1, port: 2, token: 't' } }
   await noted.writeNote(note)
@@ -99,7 +99,7 @@ test('reset deletes the cluster, or a single node, and nothing else', async () =
   }
 })
 
-test('reset leaves a cluster of which a node still runs', async () => {
+test('reset does not delete a cluster while one of its nodes is running', async () => {
   const busy = directory('busy', 'node-1/checkpoint', 'node-2/checkpoint')
   const lock = await disk.lock(join(busy.path, 'node-2', 'lock'))
   await assert.rejects(busy.reset(sure), failure(1, /a node is running on .*node-2; stop it first/))

@@ -1,5 +1,5 @@
-// The directory of a development cluster: `node-N`, the data of node N; `node-N.log`, what it said; `dev.json`, how many
-// nodes there are and how the running supervisor is reached; `lock`, which that one holds.
+// The directory of a development cluster. `node-N` holds the data of node N and `node-N.log` its log. `dev.json` records the node
+// count and how to reach the running supervisor, which holds `lock`.
 
 import { DiskError, type Disk } from '../../env/disk.ts'
 import { shellWord } from '../terminal/shell-words.ts'
@@ -11,18 +11,18 @@ import type { ControlNote } from './control.ts'
 const NOTE_FILE = 'dev.json'
 const NODE_DIRECTORY = /^node-\d+$/
 const OURS = /^(node-\d+|node-\d+\.log(\.1)?|dev\.json(\.tmp)?|lock|secure)$/
-/** What a node keeps at the top of its directory, and a development cluster does not. */
+/** Top-level entries of a standalone node's data directory, which a development cluster's directory never has. */
 const OF_ONE_NODE = /^(chronik\.json|checkpoint|journal|logs)$/
 
 export interface DevNote {
-  /** Voters are fixed when a cluster is formed. */
+  /** The node count, which cannot change because the voters are fixed when the cluster is formed. */
   readonly nodes: number
-  /** Absent: no supervisor runs, or it died. */
+  /** How to reach the supervisor. Absent if no supervisor is running, but stale if it was killed. */
   readonly control?: ControlNote
 }
 
 export interface PrivateFiles {
-  /** Undefined where there is none. */
+  /** Returns undefined if the file does not exist. */
   readonly read: (path: string) => Promise<string | undefined>
   readonly write: (path: string, text: string) => Promise<void>
 }
@@ -33,7 +33,7 @@ export class DevDirectory {
   readonly #files: PrivateFiles
   readonly #self: string
 
-  /** `self` is how a person runs this program. */
+  /** `self` is the command line with which the user runs this program. */
   constructor(path: string, world: { readonly disk: Disk; readonly files: PrivateFiles; readonly self: string }) {
     this.path = path
     this.#self = world.self
@@ -41,7 +41,7 @@ export class DevDirectory {
     this.#files = world.files
   }
 
-  /** Undefined where there is none. */
+  /** Reads `dev.json`. Returns undefined if it does not exist. */
   async readNote(): Promise<DevNote | undefined> {
     const text = await this.#files.read(`${this.path}/${NOTE_FILE}`)
     if (text === undefined) return undefined
@@ -59,14 +59,14 @@ export class DevDirectory {
   }
 
   /**
-   * How many nodes to run: as many as the directory holds, else as many as asked, else `otherwise`. Fails where that
-   * differs from what was asked, and where the directory holds something else.
+   * Returns the number of nodes to run: the number in the directory, else `asked`, else `otherwise`. Throws if the directory's number
+   * differs from `asked`, or if it holds a standalone node's data.
    */
   async nodeCount(asked: number | undefined, otherwise: number): Promise<number> {
     const names = await this.#names()
     if (names.some((name) => OF_ONE_NODE.test(name))) throw this.#holdsOneNode()
     const highest = highestOf(names)
-    // A note without data is of a cluster that never came to be.
+    // A `dev.json` without node data is ignored, because that cluster never formed.
     const held = highest === undefined ? undefined : ((await this.readNote())?.nodes ?? highest)
     if (held === undefined || held === asked) return asked ?? otherwise
     if (asked === undefined) return held
@@ -76,12 +76,12 @@ export class DevDirectory {
     )
   }
 
-  /** Whether the cluster lets in only who belongs. */
+  /** Whether the cluster was set up with TLS, SASL and ACLs. */
   async isSecured(): Promise<boolean> {
     return (await this.#names()).includes(SECURE_DIRECTORY)
   }
 
-  /** Whether nodes have kept data there. */
+  /** Whether any node has data in the directory. */
   async holdsData(): Promise<boolean> {
     return highestOf(await this.#names()) !== undefined
   }
@@ -96,7 +96,7 @@ export class DevDirectory {
     )
   }
 
-  /** Creates the directory. Fails where another supervisor, or a node, uses it. */
+  /** Creates and locks the directory. Throws if another supervisor or a node holds the lock. */
   async lock(): Promise<{ release(): Promise<void> }> {
     await this.#disk.makeDirectory(this.path)
     return this.#disk.lock(`${this.path}/${LOCK_FILE}`).catch((error: unknown) => {
@@ -108,7 +108,7 @@ export class DevDirectory {
     })
   }
 
-  /** Deletes everything, after asking; a single node's data as well. */
+  /** Deletes the cluster's data, or a standalone node's, after asking for confirmation. */
   async reset(world: ResetWorld): Promise<void> {
     const names = await this.#names()
     const nodes = names.filter((name) => NODE_DIRECTORY.test(name))

@@ -1,4 +1,4 @@
-// Where the nodes of a development cluster are, and what they are started with; what can't be is refused.
+// Tests the addresses, directories and arguments of a development cluster's nodes, and that invalid layouts are rejected.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -10,7 +10,7 @@ import { type LayoutOptions, layoutOf, nodeEnvironment, startArguments, withRepo
 const layout = (some: Partial<LayoutOptions> = {}) =>
   layoutOf({ nodes: 3, directory: '/d', kafkaPort: 9092, raftPort: 9192, httpPort: 6092, ...some })
 
-test('every node is told the same of all, and its own of itself', () => {
+test('every node gets the same peer list and its own id, ports and directory', () => {
   const nodes = layout()
   const flags: Record<string, string[]> = {}
   const [command, stop, ...rest] = startArguments(nodes[1]!, nodes, ['a=1', 'b=2'])
@@ -18,7 +18,7 @@ test('every node is told the same of all, and its own of itself', () => {
   for (let i = 0; i < rest.length; i += 2) (flags[rest[i]!] ??= []).push(rest[i + 1]!)
   const { '--set': sets, ...settings } = flags
   assert.deepEqual(sets, ['a=1', 'b=2'])
-  // As the start command reads them.
+  // Parse the arguments as the start command does.
   const options = startOptions(gather({ flags: settings, sets: [], environment: {}, file: undefined }))
   assert.equal(options.nodeId, 2)
   assert.equal(options.dataDir, '/d/node-2')
@@ -32,7 +32,7 @@ test('every node is told the same of all, and its own of itself', () => {
   })
 })
 
-test('numbers and ports that can’t be are refused', () => {
+test('invalid node counts and ports are rejected', () => {
   const refused = (some: Partial<LayoutOptions>, message: RegExp) =>
     assert.throws(
       () => layout(some),
@@ -64,7 +64,7 @@ test('the environment of the nodes has nothing that contradicts their arguments'
   assert.deepEqual(nodeEnvironment({ ...kept, ...left }), kept)
 })
 
-test('reports of chaos runs are looked for beside the cluster, unless the user says where', () => {
+test("the chaos reports directory defaults to a sibling of the cluster's directory", () => {
   const beside = 'chaos.reports.dir=/here/chaos-reports'
   assert.deepEqual(withReports(['a=1'], '/here/chronik-dev', {}), [beside, 'a=1'])
   assert.deepEqual(withReports([], '/chronik-dev', {}), ['chaos.reports.dir=/chaos-reports'])

@@ -8,9 +8,9 @@ import { settings } from '../options/options.ts'
 
 export interface LayoutOptions {
   readonly nodes: number
-  /** Absolute. */
+  /** The absolute path of the cluster's directory. */
   readonly directory: string
-  /** Of node 1; the others follow. */
+  /** The ports of node 1. The other nodes use the following ports. */
   readonly kafkaPort: number
   readonly raftPort: number
   readonly httpPort: number
@@ -28,7 +28,7 @@ export interface NodeLayout {
 export const NODE_COUNTS: readonly number[] = [1, 3, 5, 7]
 const HOST = '127.0.0.1'
 
-/** Fails (exit code 2) for a number of nodes or ports that can't be. */
+/** Throws a usage error (exit code 2) for an unsupported node count, or for ports that overlap or are out of range. */
 export function layoutOf(options: LayoutOptions): NodeLayout[] {
   const { nodes, directory, kafkaPort, raftPort, httpPort } = options
   if (!NODE_COUNTS.includes(nodes)) {
@@ -55,7 +55,7 @@ export function layoutOf(options: LayoutOptions): NodeLayout[] {
   }))
 }
 
-/** The arguments of `chronik` for one node. `config`: the configuration of a secured one. */
+/** The `chronik` arguments that start one node. `config` is the path of a secured node's config file. */
 export function startArguments(
   node: NodeLayout,
   all: readonly NodeLayout[],
@@ -81,8 +81,8 @@ export function startArguments(
 const REPORTS = 'chaos.reports.dir'
 
 /**
- * The settings for every node, and with them where to find reports of `chronik chaos`, unless the user says so: beside the
- * cluster's directory, so that the console shows them without being told.
+ * Adds `chaos.reports.dir` to the settings of every node, unless the user has set it. It points next to the cluster's directory, so
+ * that the console shows `chronik chaos` reports by default.
  */
 export function withReports(
   sets: readonly string[],
@@ -112,7 +112,7 @@ const decided = [
   'broker.rack',
 ]
 
-/** The environment of the nodes: ours, without what would contradict their arguments. */
+/** The nodes' environment: the supervisor's own, minus the variables that would contradict their arguments. */
 export function nodeEnvironment(
   ours: Readonly<Record<string, string | undefined>>,
 ): Record<string, string | undefined> {
@@ -120,7 +120,7 @@ export function nodeEnvironment(
   return Object.fromEntries(Object.entries(ours).filter(([name]) => !left.has(name)))
 }
 
-/** For clients: `host:port` of every node, with commas. */
+/** The bootstrap servers for clients: every node's `host:port`, comma-separated. */
 export function bootstrapOf(nodes: readonly NodeLayout[]): string {
   return nodes.map(({ kafka }) => hostPort(kafka)).join(',')
 }

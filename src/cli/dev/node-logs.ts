@@ -1,4 +1,4 @@
-// What the nodes say, each in a file of bounded size. A full disk must not take the supervisor with it.
+// Writes each node's output to a log file of bounded size. A full disk must not crash the supervisor.
 
 import { DiskError } from '../../env/disk.ts'
 import { RotatingFile } from '../../env/node/rotating-file.ts'

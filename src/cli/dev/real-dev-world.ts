@@ -1,4 +1,4 @@
-// The real world of `chronik dev`.
+// The real I/O dependencies of `chronik dev`.
 
 import { startChild } from '../../env/node/child-process.ts'
 import { callHttp } from '../../env/node/http-client.ts'
@@ -11,7 +11,7 @@ import { terminalAsk } from '../terminal/ask.ts'
 import type { DevWorld } from './dev-world.ts'
 
 export function realDevWorld(): DevWorld {
-  // A reader of our output that goes away must not take the cluster with it.
+  // Ignore write errors, so that a closed output pipe does not bring down the cluster.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
   const { program, args, text } = thisProgram()
   return {

@@ -1,4 +1,4 @@
-// A development cluster from its start to its end: directory, ports, nodes, the door for the other commands.
+// Runs a development cluster from start to shutdown: locks its directory, checks ports, starts the nodes and the control server.
 
 import { hostPort } from '../../base/hosts.ts'
 import type { Env } from '../../env/env.ts'
@@ -18,17 +18,17 @@ import { NodeLogs } from './node-logs.ts'
 export interface RunOptions {
   readonly nodes: readonly NodeLayout[]
   readonly restart: boolean
-  /** `name=value` for every node. */
+  /** The `name=value` configs to set on every node. */
   readonly sets: readonly string[]
-  /** Only who belongs gets in. */
+  /** Enables TLS, SASL authentication and ACLs. */
   readonly secure: boolean
 }
 
-/** How long a port may still be held by the nodes of a supervisor that was killed; they end within 2 s. */
+/** How long to wait for ports that the nodes of a killed supervisor may still hold. Those nodes exit within 2 s. */
 const PORT_PATIENCE_MS = 2500
 const PORT_RETRY_MS = 100
 const READY_POLL_MS = 50
-/** After that, it is said what is waited for. */
+/** After this time, the supervisor prints which nodes it is still waiting for. */
 const READY_PATIENCE_MS = 10_000
 
 export async function runDev(world: DevWorld, env: Env, directory: DevDirectory, options: RunOptions): Promise<void> {
@@ -113,7 +113,7 @@ async function startCluster(
   }
 }
 
-/** Fails where another program has one of the ports. */
+/** Throws if one of the ports is still in use after the timeout. */
 async function checkPorts(
   env: Pick<Env, 'clock' | 'timers' | 'network'>,
   nodes: readonly NodeLayout[],
@@ -152,7 +152,7 @@ async function probe({ network }: Pick<Env, 'network'>, address: NodeLayout['kaf
   }
 }
 
-/** Says once that the cluster is ready, or what it waits for. */
+/** Prints the banner once the cluster is ready. If that takes long, says once which nodes it is waiting for. */
 async function announce(
   world: DevWorld,
   env: Pick<Env, 'clock' | 'timers'>,

@@ -1,4 +1,4 @@
-// What a secured development cluster has beside its data: `secure`, with a directory for each node and the files of the administrator.
+// The `secure` directory of a secured development cluster, with a subdirectory for each node and the administrator's client files.
 
 import { hostPort } from '../../base/hosts.ts'
 import { randomText } from '../../env/node/random-text.ts'
@@ -6,17 +6,17 @@ import { ADMIN, CONFIG_FILE, FIRST_USER_FILE, nodeFiles, type SharedSecrets } fr
 import { SecureDirectory } from '../secure/secure-directory.ts'
 import { bootstrapOf, type NodeLayout } from './layout.ts'
 
-/** In the directory of the cluster. */
+/** Relative to the cluster's directory. */
 export const SECURE_DIRECTORY = 'secure'
 const DAYS = 3_650
 
 export interface Secured {
   readonly path: string
-  /** The configuration of a node. */
+  /** Returns the path of a node's config file. */
   readonly configOf: (node: NodeLayout) => string
 }
 
-/** Makes what is missing. The cluster stays secured, so that no later start lets everybody in. */
+/** Creates any missing certificates and secrets. The cluster then stays secured, so a later start cannot disable authentication. */
 export async function secured(directory: string, nodes: readonly NodeLayout[]): Promise<Secured> {
   const path = `${directory}/${SECURE_DIRECTORY}`
   const made = await SecureDirectory.open(path)
@@ -28,7 +28,7 @@ export async function secured(directory: string, nodes: readonly NodeLayout[]): 
     const own = { nodeId, kafka, http, peers, directory: made.nodePath(nodeId), dataDir }
     await made.addNode(nodeId, { hosts: [], days: DAYS }, nodeFiles(own, shared))
   }
-  // The ports may be others than last time.
+  // Always rewrite the client files, because the ports may have changed since the last run.
   await made.writeClientFiles(ADMIN, {
     bootstrap: bootstrapOf(nodes),
     http: nodes.map(({ http }) => `https://${hostPort(http)}`).join(','),
@@ -39,7 +39,7 @@ export async function secured(directory: string, nodes: readonly NodeLayout[]): 
   return { path, configOf: ({ nodeId }) => `${made.nodePath(nodeId)}/${CONFIG_FILE}` }
 }
 
-/** Of the administrator. Undefined where the directory was never finished. */
+/** Returns the administrator's password, or undefined if the directory was never completed. */
 async function readPassword(made: SecureDirectory): Promise<string | undefined> {
   if (!(await made.has(`${ADMIN}.properties`))) return undefined
   const user = (await made.readNodeFile(1, FIRST_USER_FILE)) ?? ''

@@ -31,7 +31,7 @@ export function metadataParts(given: LinkGiven): SyncedPart[] {
 
 const OPERATING_ERRORS = [Failure, LinkError, KafkaError, RequestError, ClientError, ProduceError, BadBatchError]
 
-/** The names of this source's topics here. */
+/** Returns the names of this source's topics in the destination cluster, split into linked and promoted. */
 export async function topicPhases({
   destination,
   sourceClusterId,
@@ -49,7 +49,7 @@ function phasesOf(links: readonly LinkedTopic[], sourceClusterId: string) {
 interface PartOptions extends Pick<SyncOptions, 'namesPending'> {
   readonly part: SyncedPart
   readonly dryRun?: boolean
-  /** Of a running link. */
+  /** The completion state of a running link. */
   readonly completion?: LinkCompletion
 }
 
@@ -73,7 +73,7 @@ export async function syncPart(
     if (completion.note(states, sourceClusterId)) return NOTHING
     const { promoted, isFinished } = phasesOf(states.topics, sourceClusterId)
     let hasChanged = false
-    // A source that was down may respond after a failover.
+    // Check for a promotion before each change, because a source that was down may respond after a failover.
     const beforeChange = async (): Promise<void> => {
       if ((await topicPhases(scope)).promoted.length !== promoted.length) throw new Overtaken()
       hasChanged = true

@@ -66,7 +66,7 @@ export function withMetadata(command: Command): Command {
 
 export const REGISTRY_LOGIN_HINT = 'set basic.auth.user.info=USER:PASSWORD in the --from-config file'
 
-/** Checked at once, because a later message may repeat the command line. */
+/** Validates the URL during option parsing, because a later message may echo the command line, including any credentials. */
 function checkedRegistryUrl(text: string): string {
   const url = URL.parse(text)
   if (url === null || !['http:', 'https:'].includes(url.protocol) || url.search + url.hash !== '') {
@@ -91,7 +91,7 @@ export function topicFilter({ topic = ['*'], exclude = [] }: LinkGiven): (name: 
   return (name) => name !== LINK_LEDGER_TOPIC && included.test(name) && !excluded.test(name)
 }
 
-/** Equal for the same patterns in any order. */
+/** Hashes the topic selection. The hash does not depend on the order of the patterns. */
 function selectionOf({ topic = ['*'], exclude = [] }: LinkGiven): string {
   const sorted = (texts: readonly string[]): string[] =>
     texts
@@ -158,7 +158,7 @@ export function withDestination<T>(
   )
 }
 
-/** The source never gets this cluster's credentials, and has no default address. */
+/** Connects to both clusters and runs `action`. The source never gets this cluster's credentials, and has no default address. */
 export async function withBothClusters<T>(
   world: LinkWorld,
   given: LinkGiven,
@@ -207,7 +207,7 @@ export async function withBothClusters<T>(
   }
 }
 
-/** Fails at once if the cluster is down, and otherwise outlasts a node's restart. */
+/** Fails at once if the cluster is down, but once connected retries long enough to outlast a node restart. */
 async function clusterIdOf(cluster: Cluster): Promise<string | null> {
   await cluster.anyConnection()
   const limits = { timeoutMs: cluster.requestTimeoutMs }

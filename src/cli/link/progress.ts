@@ -1,4 +1,4 @@
-// What a running link tells the person who watches it.
+// The progress output of a running link.
 
 import { KIND_TITLES } from '../../base/link-report.ts'
 import { linkStatusOf } from '../../base/link-status.ts'
@@ -8,7 +8,7 @@ import type { LinkGiven, LinkWorld } from './options.ts'
 import { lagText, sumOf } from './report.ts'
 
 export const PROGRESS_INTERVAL_MS = 1_000
-/** Between two lines of a log, unless the state changes. */
+/** The interval between progress lines when they go to a log. A state change is printed at once. */
 const LINE_MS = { copying: 10_000, otherwise: 60_000 }
 /** Rates are averages over this many intervals. */
 const SAMPLES_MAX = 10
@@ -29,7 +29,7 @@ function summaryOf(progress: LinkProgress, nowMs: number) {
     lagSeconds: isCopying ? null : running.reduce((most, { lagSeconds }) => Math.max(most, lagSeconds ?? 0), 0),
     stoppedTopics: topics.length - running.length,
     skippedTopics: progress.skippedTopics.size,
-    /** The kinds of metadata of which something is missing or stale. */
+    /** The kinds of metadata whose copy is incomplete or stale. */
     incomplete: [
       ...new Set(
         progress.problems.flatMap(({ kind, severity }) => (severity === 'error' && kind !== 'topic' ? kind : [])),
@@ -79,7 +79,7 @@ export class LinkProgressReport {
   }
 }
 
-/** `gain`: the records by which the lag shrinks in a second. */
+/** `gain` is the rate at which the lag shrinks, in records per second. */
 function textOf(summary: Summary, bytesPerSecond: number, gain: number): string {
   const { state, topics, lagRecords, lagSeconds, promotedTopics, stoppedTopics, skippedTopics } = summary
   const others = Object.entries({ promoted: promotedTopics, stopped: stoppedTopics, skipped: skippedTopics })

@@ -64,7 +64,7 @@ export const remarksOf = (problems: readonly ReportedProblem[], severity: 'error
     .filter((one) => (one.severity === 'error') === (severity === 'error'))
     .map((one) => general(problemText(one)))
 
-/** For problems that are in memory, where none has to be left out. */
+/** Groups in-memory problems by message. Unlike a stored report, the result lists every name. */
 export function itemized(problems: readonly LinkProblem[]): ReportedProblem[] {
   const groups = Map.groupBy(problems, ({ kind, severity, message }) => `${kind} ${severity} ${message}`)
   return Array.from(groups.values(), (same) => {

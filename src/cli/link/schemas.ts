@@ -15,7 +15,7 @@ import { type LinkGiven, type LinkWorld, REGISTRY_LOGIN_HINT, sourceConfigOf } f
 type Scope = Pick<LinkScope, 'destination' | 'sourceClusterId'>
 
 const IMPORT_MODE = 'import mode'
-/** In the ledger: a promotion or a failover has ended IMPORT mode. */
+/** The ledger entry that records that a promotion or failover has ended IMPORT mode. */
 const RELEASED = 'released'
 const NOT_FOLLOWED =
   'the registry here has accepted schemas since a promotion, so the link does not lock it again; use "chronik schema import"'
@@ -27,7 +27,7 @@ const SUPPORTED: ReadonlySet<string> = new Set([
   ...STORE_PROPERTIES,
   ...JAVA_TLS_PROPERTIES,
 ])
-/** Properties that are supported with one value. */
+/** Properties that are supported with only this one value. */
 const ONLY_VALUES: ReadonlyMap<string, string> = new Map([
   ['basic.auth.credentials.source', 'USER_INFO'],
   ['ssl.endpoint.identification.algorithm', 'HTTPS'],
@@ -43,7 +43,7 @@ function checkProperty(path: string, property: string, value: string): void {
   )
 }
 
-/** Its credentials and TLS settings have the names that Confluent's serializers use. */
+/** Opens the source's registry. Its credentials and TLS settings use the property names of Confluent's serializers. */
 export async function sourceRegistry(world: LinkWorld, given: LinkGiven): Promise<RegistryClient> {
   const url = new URL(given.fromRegistry!)
   const config = await sourceConfigOf(world, given)
@@ -65,7 +65,7 @@ export async function sourceRegistry(world: LinkWorld, given: LinkGiven): Promis
   })
 }
 
-/** --http has a default, which may lead to another cluster, even to the source. */
+/** Opens the destination's registry after checking its cluster id, because the default --http may lead to another cluster. */
 async function ownRegistry(world: LinkWorld, given: LinkGiven, { destination }: Scope): Promise<RegistryClient> {
   const { clusterId } = await (await AdminClient.open(world, given)).status()
   if (clusterId !== (await destination.refresh([])).clusterId) {
@@ -113,7 +113,7 @@ export async function syncSchemas(
 export const holdsRegistry = async (scope: Scope): Promise<boolean> =>
   (await Ledger.read(scope, 'registry')).has(IMPORT_MODE)
 
-/** Lets clients register schemas here. */
+/** Ends IMPORT mode, so that clients can register schemas in the destination's registry. */
 export async function releaseRegistry(world: LinkWorld, given: LinkGiven, scope: Scope): Promise<void> {
   try {
     const registry = await ownRegistry(world, given, scope)

@@ -1,4 +1,4 @@
-// `chronik link start`: runs the link, and beside it the loops for metadata and progress.
+// `chronik link start`: runs the link, along with the loops that sync metadata and report progress.
 
 import { Condition } from '../../env/condition.ts'
 import { Failure } from '../../base/failure.ts'
@@ -23,7 +23,7 @@ export interface StartGiven extends LinkGiven {
 }
 
 const METADATA_INTERVAL_MS = 5_000
-/** A pause is at least this many times as long as the round before it, which spares a large registry. */
+/** Each pause lasts at least this many times as long as the previous round, to limit the load on a large registry. */
 const PAUSE_FACTOR = 4
 const PAUSE_MS_MAX = 60_000
 
@@ -63,7 +63,7 @@ export function startAction(world: LinkWorld, given: StartGiven): Promise<void> 
     const listener = await serveMetrics(world, given, metrics)
     const loops = new Loops(world, link)
     try {
-      // Before any record, so that no copy is readable without its ACLs.
+      // Sync metadata before copying any record, so that no copied topic is readable without its ACLs.
       for (const part of parts) {
         const { refusal } = await sync(part)
         if (part === 'acls' && refusal !== undefined) throw partFailure(part, refusal)
@@ -97,7 +97,7 @@ export function startAction(world: LinkWorld, given: StartGiven): Promise<void> 
   })
 }
 
-/** Loops that end with the link. One that throws ends the link. */
+/** Periodic loops that stop when the link stops. A loop that throws stops the link. */
 class Loops {
   isOver = false
   readonly #world: LinkWorld

@@ -68,7 +68,7 @@ const ADVICE: Readonly<Record<Obstacle['kind'], string>> = {
   'not-linked': 'Leave topics that are not linked to this source out with --exclude.',
 }
 
-/** A stop reason suggests deleting the topic here, which by now may be the only copy. */
+/** Removes the advice to delete the destination topic from a stop reason, because that topic may now be the only copy. */
 const withoutAdvice = <T extends TopicRemark>(remark: T): T => ({
   ...remark,
   message: remark.message.replace(`. ${STOPPED_ADVICE}`, ''),
@@ -126,7 +126,7 @@ export function promoteAction(world: LinkWorld, given: SwitchGiven, command: Com
   })
 }
 
-/** `finish` reports what was done before it fails. */
+/** Returns the partial result of an unfinished promotion, so that `finish` can report what was done before it fails. */
 function unlessUnfinished(error: unknown): Promotion {
   if (error instanceof PromotionUnfinished) return error.result
   throw error
@@ -157,7 +157,7 @@ async function copyMetadata(
   return [...remarksOf(all, 'error'), ...remarksOf(all, 'warning'), ...remarks]
 }
 
-/** A promotion completes what the link has been copying, also where its --skip is not repeated. */
+/** Returns the kinds of metadata that the link has been copying. A promotion completes only those, even if --skip is not repeated. */
 async function followedParts(given: LinkGiven, scope: LinkScope): Promise<SyncedPart[]> {
   if (given.fromRegistry === undefined && copies(given, 'schemas') && (await holdsRegistry(scope))) {
     throw usage(`${NOTHING}: the link copies schemas, so give --from-registry to copy the last ones, or --skip schemas`)
@@ -212,7 +212,7 @@ export function failoverAction(world: LinkWorld, given: SwitchGiven, command: Co
   })
 }
 
-/** For the sources whose link is not reporting. */
+/** Warns of metadata that may be missing because a source's link is not reporting. */
 function unknownMetadata(links: readonly LinkedTopic[], reports: readonly LinkReport[], nowMs: number): TopicRemark[] {
   const sources = new Set(links.map(({ sourceClusterId }) => sourceClusterId))
   const ended = reports.filter((report) => sources.has(report.sourceClusterId) && !isLive(report, nowMs))
@@ -250,7 +250,7 @@ async function finish(
   const { groups, problems } = result
   const missing = [...outcome.missing, ...remarksOf(problems, 'error')]
   const unfinished = Array.from(result.unfinished, ([topic, message]) => ({ topic, message }))
-  // As they were just before, with the reasons of stopped partitions.
+  // The topics' statuses just before the promotion, which include the reasons why partitions stopped.
   const statuses = result.promoted.map((link) =>
     linkStatusOf({ ...link, phase: LinkPhase.promoting }, world.env.clock.nowMs()),
   )

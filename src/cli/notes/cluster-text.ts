@@ -1,4 +1,4 @@
-// The state of a cluster as text.
+// Formats the cluster status as text.
 
 import type { ClusterStatus, NodeStatus, PartitionRow } from '../../admin/cluster-status.ts'
 import { plural } from '../terminal/amounts.ts'
@@ -38,7 +38,7 @@ const byMachine = (nodes: readonly NodeStatus[]): NodeStatus[][] => [
   ...Map.groupBy(nodes, ({ machine, nodeId }) => machine ?? nodeId).values(),
 ]
 
-/** Replicas never share a machine, so as many machines as nodes may fail. */
+/** The row that counts machines, if there are shards. Replicas never share a machine, so `spareNodes` also counts machines. */
 function machinesRow({ nodes, spareNodes }: ClusterStatus): string[][] {
   const machines = byMachine(nodes)
   if (machines.length === nodes.length) return []
@@ -61,7 +61,7 @@ function levelText({ inForce, known }: NonNullable<ClusterStatus['level']>): str
   return `feature level ${inForce}; an upgrade is not finalized yet, see "chronik cluster upgrade --help"`
 }
 
-/** Of what nodes send each other, as the answering one knows it; none where it is connected with no other. */
+/** The row on TLS between nodes, as the responding node sees it. Omitted if that node has no peer connections. */
 function encryptionRow(nodes: readonly NodeStatus[]): [string, string][] {
   const others = nodes.filter(({ encrypted }) => encrypted !== undefined)
   if (others.length === 0) return []
@@ -71,7 +71,7 @@ function encryptionRow(nodes: readonly NodeStatus[]): [string, string][] {
   return [['encryption', open.length === others.length ? 'not between nodes' : `not with ${names}`]]
 }
 
-/** Of nodes that the answering one does not reach. */
+/** One row for each node that the responding node cannot reach, with the reason. */
 const troubleRows = (nodes: readonly NodeStatus[]): [string, string][] =>
   nodes.flatMap(({ nodeId, up, trouble }) =>
     up || trouble === undefined ? [] : [['missing', `node ${nodeId}: ${trouble}`]],

@@ -1,4 +1,4 @@
-// What `chronik group alter` says about configs that are valid, but will not do what their author expects.
+// The warnings of `chronik group alter` about configs that are valid but will not have the expected effect.
 
 import { describeConfig } from '../../client/admin/configs.ts'
 import { findGroup } from '../../client/admin/groups.ts'
@@ -11,13 +11,13 @@ export interface GroupConfigChange {
   readonly groupId: string
   /** The configs that were given a value. */
   readonly configs: ReadonlyMap<string, string>
-  /** Another command for the same cluster. */
+  /** Formats a suggested command line that targets the same cluster. */
   readonly suggest: (words: string, operand: string) => string
 }
 
 const OPT_IN = 'errors.deadletterqueue.group.enable'
 
-/** The change has been made, so a check that fails, for instance for lack of an ACL, only yields no note. */
+/** Runs after the change is applied, so a check that fails, for instance for lack of an ACL, just yields no note. */
 export async function groupConfigNotes(change: GroupConfigChange): Promise<string[]> {
   const notes = [groupNotes, deadLetterNotes].map((check) =>
     check(change).catch((error: unknown) => {

@@ -3,7 +3,7 @@
 import type { HeldPartition } from '../../client/transactions/held-partitions.ts'
 import { plural } from '../terminal/amounts.ts'
 
-/** One line, or none if no partition is known to be held back. */
+/** Returns a one-line note about partitions that an open transaction holds back, or no line if none is known. */
 export function heldBackNote(held: readonly HeldPartition[] | null, listCommand: string): string[] {
   const [first, ...others] = held ?? []
   if (first === undefined) return []

@@ -1,11 +1,11 @@
-// The cluster of the start command, with its secret read and everything checked.
+// Builds the cluster options of `chronik start`: reads the cluster secret and validates the result.
 
 import { type ClusterOptions, clusterProblem, clusterWarnings } from '../../server/cluster-options.ts'
 import { usage } from '../../base/failure.ts'
 import type { StartCluster } from './start.ts'
 import { CLUSTER_SECRET, readSecret, type SecretWorld } from './secret.ts'
 
-/** Fails (Failure) with what is wrong; says what is doubtful. */
+/** Throws `Failure` for invalid options, and prints warnings for questionable ones. */
 export async function clusterOptions(
   nodeId: number | undefined,
   { secretFile, lostDirectory, ...addresses }: StartCluster,

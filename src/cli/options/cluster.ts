@@ -1,4 +1,4 @@
-// The options of a cluster as people write them: `1@127.0.0.1:9192,2@127.0.0.1:9193`.
+// Parses the cluster options, such as the peer list `1@127.0.0.1:9192,2@127.0.0.1:9193`.
 
 import type { ClusterPeer } from '../../server/cluster-options.ts'
 import { usage } from '../../base/failure.ts'
@@ -9,8 +9,8 @@ import type { StartCluster } from './start.ts'
 export const RAFT_PORT = 9192
 
 /**
- * Undefined for a standalone node. `kafkaHost`: the first advertised host, where a joining node listens unless it is told otherwise. Fails
- * (exit code 2) if only settings are given that mean nothing without a Raft address.
+ * Returns undefined for a standalone node. `kafkaHost` is the first advertised host, on which a joining node listens for Raft by
+ * default. Throws a usage error (exit code 2) if cluster-only settings are given without a Raft address.
  */
 export function parseCluster(
   { nodeId, kafkaHost }: { readonly nodeId: number | undefined; readonly kafkaHost: string },

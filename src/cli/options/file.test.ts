@@ -1,4 +1,4 @@
-// The configuration file, as people write and save it: TOML, and Kafka's own server.properties.
+// Tests reading config files, both TOML and Kafka's server.properties, as users write and save them.
 
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
@@ -31,7 +31,7 @@ async function refused(name: string, content: string | Uint8Array, message: RegE
   })
 }
 
-/** As editors save it. */
+/** The text in the various ways in which editors save it. */
 function savings(text: string): Record<string, Uint8Array> {
   const windows = text.replaceAll('\n', '\r\n')
   return {
@@ -44,7 +44,7 @@ function savings(text: string): Record<string, Uint8Array> {
   }
 }
 
-/** What Kafka 4.3 brings as config/server.properties, without its comments but for one. */
+/** Kafka 4.3's config/server.properties, with all but one comment removed. */
 const KAFKAS = `# The role of this server. Setting this puts us in KRaft mode
 process.roles=broker,controller
 node.id=1
@@ -74,7 +74,7 @@ log.retention.check.interval.ms=300000
 `
 
 describe('server.properties', () => {
-  test("Kafka's own starts a node, and says what it left out", async () => {
+  test("Kafka's stock file starts a node, which reports the configs that it ignored", async () => {
     for (const [how, bytes] of Object.entries(savings(KAFKAS))) {
       const file = await read('server.properties', bytes)
       const options = optionsOf(file)
@@ -115,7 +115,7 @@ num.partitions=4
     assert.match(file.notes.join('\n'), /zookeeper\.connect: Kafka removed this setting/)
   })
 
-  test('what would take away protection keeps the node from starting', async () => {
+  test('a security config that cannot be enforced prevents startup', async () => {
     const name = 'server.properties'
     await refused(name, 'authorizer.class.name=x.Y', /authorizer.*x\.Y.*set it to org\.apache/)
     await refused(name, 'super.users=admin', /super\.users: .*written as User:name/)
@@ -124,14 +124,14 @@ num.partitions=4
     assert.deepEqual([fine.content, fine.notes], [{}, []])
   })
 
-  test('access control is switched on as in Kafka', async () => {
+  test('ACLs are enabled as in Kafka', async () => {
     const authorizer = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
     const text = `authorizer.class.name=${authorizer}\nsuper.users=User:admin;User:CN=a,O=b`
     const { config } = optionsOf(await read('server.properties', text))
     assert.deepEqual(config, { 'authorizer.class.name': authorizer, 'super.users': 'User:admin;User:CN=a,O=b' })
   })
 
-  test('listeners encrypt as the file says', async () => {
+  test('listeners use TLS as the file specifies', async () => {
     const text = `
 listeners=IN://h:1,OUT://h:2,SSL://h:3,CONTROLLER://:4
 controller.listener.names=CONTROLLER
@@ -159,7 +159,7 @@ ssl.protocol=TLSv1.3
     await refused('server.properties', 'ssl.cipher.suites=x', /can not be enforced.*Node\.js/)
   })
 
-  test('what is wrong is told with the place', async () => {
+  test('errors are reported with their location', async () => {
     const name = 'server.properties'
     await refused(name, 'log.retntion.hours=5', /log\.retntion\.hours: .*log\.retention\.hours\?/)
     await refused(name, 'log.retention.hours=7d', /log\.retention\.hours: .* 7d: .*number; write 168/)
@@ -173,18 +173,18 @@ ssl.protocol=TLSv1.3
     assert.match(foreign.notes[0] ?? '', /confluent\.balancer\.enable: neither Kafka/)
   })
 
-  test('under another name', async () => {
+  test('is recognized under another file name', async () => {
     assert.equal(optionsOf(await read('kafka.conf', KAFKAS)).nodeId, 1)
   })
 
-  test('in Latin-1, as Java writes it', async () => {
+  test('is read as Latin-1, as Java writes it', async () => {
     const file = await read('a.properties', Buffer.from('# für\nbroker.rack=Köln', 'latin1'))
     assert.equal(optionsOf(file).rack, 'Köln')
   })
 })
 
 describe('TOML', () => {
-  test('a name may have a value and begin others, as documented', async () => {
+  test('a name may have a value and also be a prefix of other names, as documented', async () => {
     const text = `
 http = "0.0.0.0:6092"
 http.api = "all"
@@ -199,7 +199,7 @@ max.connections.per.ip = 10
     }
   })
 
-  test('what is wrong is told with the place, and what to write', async () => {
+  test('errors are reported with their location and a suggested fix', async () => {
     const name = 'chronik.toml'
     await refused(name, 'num.partitions = 1\nnum.partitions = 2', /:2:1: num\.partitions is given/)
     await refused(name, 'http = "off"\nhttp.api = x', /:2:14: x is not valid.*http\.api = 'x'/)

@@ -7,26 +7,26 @@ import type { Sources } from './gather.ts'
 import { parseProperties } from './properties.ts'
 
 export type ConfigFile = NonNullable<Sources['file']> & {
-  /** What the file says and has no use here, for the person at the terminal. */
+  /** Notes for the user about settings in the file that were ignored. */
   readonly notes: readonly string[]
 }
 
-/** Reads and parses the file at the absolute `path`; fails with what is wrong with it and where. */
+/** Reads and parses the file at the absolute `path`. Errors name the problem and its location. */
 export async function readConfigFile(path: string, disk: Disk): Promise<ConfigFile> {
   const name = path.slice(path.lastIndexOf('/') + 1)
-  // Loaded only for those who have such a file.
+  // Imported lazily because they are needed only if there is a config file.
   const { readBytes, tomlIn } = await import('./toml-file.ts')
   const { textOfFile, wholeTextOf } = await import('../text-encoding.ts')
   const bytes = await readBytes(path, disk)
   const text = wholeTextOf(bytes)
   if (name.endsWith('.properties') || isKafkas(text ?? '')) {
-    // What is no UTF-8 is read as Java reads all of them.
+    // A file that is not valid UTF-8 is read as Latin-1, as Java reads all properties files.
     return { name, ...propertiesIn(path, name, text ?? new TextDecoder('latin1').decode(bytes)) }
   }
   return { name, content: await tomlIn(path, textOfFile(bytes, path)), notes: [] }
 }
 
-/** Whatever it is called: text without quotes is no TOML. */
+/** Detects a server.properties under any file name: these lines have unquoted values, which are not valid TOML. */
 function isKafkas(text: string): boolean {
   return /^\s*(process\.roles|zookeeper\.connect)\s*=\s*\w/m.test(text)
 }

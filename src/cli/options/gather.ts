@@ -1,5 +1,5 @@
-// What was set, where: flags before environment before file; what is set nowhere has its default. An unknown name, or a
-// value that is invalid or would have no effect, is refused with the reason and the place.
+// Merges a node's settings from all sources: flags override the environment, which overrides the file. Unset settings keep their
+// defaults. An unknown name, or a value that is invalid or would have no effect, is rejected with the reason and its source.
 
 import { findKafkaOnly } from '../../base/config/kafka-configs.ts'
 import { parseConfig } from '../../base/config/parse.ts'
@@ -24,20 +24,20 @@ export interface Given {
   readonly place: string
 }
 
-/** By the setting's key; only what was set. */
+/** The explicitly set values, keyed by setting. */
 export type Gathered = ReadonlyMap<string, Given>
 
 export interface Sources {
-  /** By flag name (`--kafka`), the values as they were given. */
+  /** The raw values of each flag, keyed by flag name (`--kafka`). */
   readonly flags: Readonly<Record<string, readonly string[]>>
   /** `--set key=value`, as given. */
   readonly sets: readonly string[]
   readonly environment: Readonly<Record<string, string | undefined>>
-  /** The parsed configuration file and its name, where there is one. */
+  /** The parsed config file and its name. Undefined if there is none. */
   readonly file: { readonly name: string; readonly content: unknown } | undefined
 }
 
-/** Fails (Failure, exit code 2) with the first thing that is wrong. */
+/** Merges and validates the settings. Throws a usage error (exit code 2) for the first invalid one. */
 export function gather(sources: Sources): Gathered {
   const fromFlags = gatherFlags(sources)
   const layers = [
@@ -62,7 +62,7 @@ function gatherFlags({ flags, sets }: Sources): Map<string, Given> {
     const at = pair.indexOf('=')
     const key = pair.slice(0, Math.max(0, at))
     if (!looksLikeName(key)) {
-      // What follows the name may be a password.
+      // Quote only the name, because the rest may be a password.
       const [name = ''] = /^[\w.-]*/.exec(pair) ?? []
       throw usage(`--set${findSetting(name) ? ` ${name}` : ''}: give it as name=value`)
     }
@@ -74,10 +74,10 @@ function gatherFlags({ flags, sets }: Sources): Map<string, Given> {
   return found
 }
 
-/** Kubernetes gives every pod variables like these about a service that is named chronik or chronik-…. */
+/** Matches the variables that Kubernetes injects into every pod for a service named chronik or chronik-…. */
 const ofKubernetes = /_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT|PORT_\d+_(TCP|UDP|SCTP)(_\w+)?)$/
 
-/** For the command line itself: the file, and where the other commands find a cluster. */
+/** CHRONIK_ variables that are not node settings: the config file's path, and those with which other commands find a cluster. */
 const notSettings = [
   CONFIG_ENVIRONMENT,
   'CHRONIK_BOOTSTRAP',
@@ -141,7 +141,7 @@ function textOf(value: unknown, place: string): string {
 function validate(key: string, { text, place }: Given): void {
   const parsed = parseConfig(key, definitionOf(key), text)
   if (parsed.ok) return
-  // The place says it, but for flags and variables, whose names differ.
+  // Drop the key from the message if `place` already names it. Flags and variables have other names, so they keep it.
   const named = place.endsWith(key) ? parsed.message.replace(` for configuration ${key}`, '') : parsed.message
   throw usage(`${place}: ${named}`)
 }

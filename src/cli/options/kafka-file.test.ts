@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { validateBrokerConfigs } from '../../base/config/validate.ts'
 import { fromKafka } from './kafka-file.ts'
 
-/** Fails unless a node would start with these lines. */
+/** Parses these server.properties lines, and throws unless a node would start with them. */
 function read(lines: Readonly<Record<string, string>>) {
   const properties = Object.entries(lines).map(([name, text], i) => ({ name, text, line: i + 1 }))
   const file = fromKafka(properties, 'server.properties')
@@ -28,7 +28,7 @@ test("Kafka's other spellings of group configs are translated", () => {
   assert.deepEqual(file, { content, notes: [] })
 })
 
-test('a line that 0.2.0 skipped and that cannot be applied is reported, and stops no node', () => {
+test('a line that 0.2.0 skipped and that cannot be applied is reported, and does not prevent startup', () => {
   const applied = { 'group.share.max.size': '50', 'group.share.session.timeout.ms': '50000' }
   for (const [name, text] of Object.entries({
     'group.consumer.assignors': 'com.example.Assignor',

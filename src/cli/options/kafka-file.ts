@@ -1,5 +1,5 @@
-// Kafka's own server.properties as settings of this node: each line is taken, or translated, or named with the reason why it has no use
-// here. Only what would take away protection keeps the node from starting.
+// Converts Kafka's server.properties into node settings. Each line is accepted, translated, or reported with the reason why it is
+// ignored. Startup is refused if ignoring a line would weaken protection.
 
 import { findKafkaOnly } from '../../base/config/kafka-configs.ts'
 import { soundsLikeSecurity } from '../../base/config/kafka-security-configs.ts'
@@ -12,17 +12,17 @@ import { findSetting, settingByKey } from './options.ts'
 import type { Property } from './properties.ts'
 
 export interface KafkaFile {
-  /** By the name of the setting. */
+  /** The accepted values, keyed by setting name. */
   readonly content: Readonly<Record<string, string>>
-  /** Follow the file's name. */
+  /** The ignored lines with their reasons, to be printed after the file's name. */
   readonly notes: readonly string[]
 }
 
-/** A misspelt name is this close to a known one. */
+/** The maximum edit distance at which an unknown name counts as a misspelling of a known one. */
 const TYPOS_MAX = 2
 const NO_SUCH_SETTING = 'neither Kafka 4.4 nor this node has such a setting'
 
-/** Fails (exit code 2) with what must not be left out. `name`: the file's. */
+/** Throws a usage error (exit code 2) for a line that must not be ignored. `name` is the file's name. */
 export function fromKafka(properties: readonly Property[], name: string): KafkaFile {
   const given = new Map(properties.map((one) => [one.name, one.text.trim()]))
   const notes = new Notes()
@@ -33,7 +33,7 @@ export function fromKafka(properties: readonly Property[], name: string): KafkaF
     const text = one.text.trim()
     const other = otherMeaning[key]
     if (!looksLikeName(key)) {
-      // It may be a line of a password or a key that was meant to continue the line before.
+      // Report only the line number, because the line may be part of a password or key meant to continue the previous line.
       notes.add(`line ${line}`, 'it is not name=value; a value continues only after a backslash')
     } else if (properties.findLast((later) => later.name === key) !== one) {
       notes.add(`${key} (line ${line})`, 'it is set again below, and the last value is used')
@@ -53,15 +53,15 @@ export function fromKafka(properties: readonly Property[], name: string): KafkaF
   return { content: Object.fromEntries(content), notes: notes.texts() }
 }
 
-/** An empty value that does not stand for the default: it overrides the node's value for a listener, or enables no mechanism. */
+/** Whether an empty value means "none" rather than the default, as for a listener's override or the enabled SASL mechanisms. */
 const meansNone = (key: string): boolean => key === 'sasl.enabled.mechanisms' || listenerConfigName(key) !== undefined
 
-/** Settings of both whose numbers can't be carried over. */
+/** Settings that exist in both Kafka and Chronik but with different meanings, so their values are not carried over. */
 const otherMeaning: Readonly<Record<string, string>> = {
   'queued.max.requests': 'in Chronik this setting limits requests per connection, not per node',
 }
 
-/** What has the same reason is told together. */
+/** Collects the ignored settings, grouped by reason. */
 class Notes {
   readonly #names = new Map<string, string[]>()
 
@@ -74,7 +74,7 @@ class Notes {
   }
 }
 
-/** Translated below, or true of every node. */
+/** Kafka settings that need no note, because they are translated below or hold for every node. */
 const spokenFor: ReadonlySet<string> = new Set([
   'broker.id',
   'log.dir',
@@ -91,7 +91,7 @@ function leaveOut(key: string, text: string, file: string, notes: Notes): void {
   if (absent !== undefined) {
     const { only, harmless, why } = absent
     if (only === undefined ? harmless?.test(text) === false : text !== only) {
-      // The value may hold passwords.
+      // Do not quote the value, which may contain passwords.
       throw usage(`${file}: ${key} can not be enforced: ${why}. Remove that line to start the node`)
     }
     if (only === undefined) notes.add(key, why)
@@ -127,7 +127,7 @@ const listOf = (text: string | undefined): string[] =>
     .map((item) => item.trim())
     .filter((item) => item !== '')
 
-/** Controllers have no listeners here, and a listener without a host is on all addresses. */
+/** Drops the controller listeners, which Chronik does not have, and binds a listener without a host to all addresses. */
 function translateListeners(given: Given, content: Map<string, string>): void {
   const controllers = new Set(listOf(given.get('controller.listener.names')))
   for (const key of ['listeners', 'advertised.listeners']) {
@@ -139,7 +139,7 @@ function translateListeners(given: Given, content: Map<string, string>): void {
 
 const nameOf = (listener: string): string => listener.split('://')[0] ?? ''
 
-/** Where Kafka's brokers or controllers would talk to each other over TLS, these nodes must. */
+/** Requires TLS between nodes if the file configures it between Kafka's brokers or controllers. */
 function translateEncryption(given: Given, content: Map<string, string>): void {
   const protocols = new Map(
     listOf(given.get('listener.security.protocol.map')?.toUpperCase()).map((pair) => {
@@ -157,7 +157,7 @@ function translateEncryption(given: Given, content: Map<string, string>): void {
   if (usesTls && !content.has(key)) content.set(key, 'required')
 }
 
-/** The controllers of Kafka's file are the nodes of this cluster. One by itself needs no list. */
+/** Translates Kafka's controller quorum into `peers`. A single controller needs no peer list. */
 function translateQuorum(given: Given, content: Map<string, string>, file: string): void {
   if (content.has('peers')) return
   const voters = listOf(given.get('controller.quorum.voters'))

@@ -32,7 +32,7 @@ export function settleLenient(content: Map<string, string>): Map<string, string>
     if (parsed.ok) content.set(key, text)
     else skip(key, parsed.message)
   }
-  // The defaults agree with each other, so each problem names a setting of the file.
+  // The defaults are mutually consistent, so every problem names a setting from the file.
   for (;;) {
     const problem = groupDefaultsProblem((name) => Number(content.get(name) ?? groupDefaultConfigs[name].default))
     const key = problem?.split(' ').find((word) => content.has(word))

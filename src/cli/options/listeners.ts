@@ -1,4 +1,4 @@
-// Listeners as people write them, `NAME://host:port` or `host:port`, and the addresses that a node advertises for them.
+// Parses listeners, given as `NAME://host:port` or `host:port`, and their advertised addresses.
 
 import { isWildcard } from '../../base/hosts.ts'
 import { usage } from '../../base/failure.ts'
@@ -14,10 +14,10 @@ import type { Given } from './gather.ts'
 
 export interface Listener extends Address {
   readonly name: string
-  /** Absent: PLAINTEXT. */
+  /** Defaults to PLAINTEXT. */
   readonly securityProtocol?: SecurityProtocol
   readonly advertisedHost?: string
-  /** Absent: the port that the listener got. */
+  /** Defaults to the port that the listener bound. */
   readonly advertisedPort?: number
 }
 
@@ -25,8 +25,8 @@ export interface Listener extends Address {
 export const DEFAULT_LISTENER = 'PLAINTEXT'
 
 /**
- * The listeners from the texts of `listeners` and, where given, `advertised.listeners` and `listener.security.protocol.map`.
- * `inContainer`: whoever reads what is wrong started a container. `hasSecuritySettings`: the node has TLS or SASL settings.
+ * Parses `listeners` and, if given, `advertised.listeners` and `listener.security.protocol.map`. `inContainer` words the errors for a
+ * user who started a container. `hasSecuritySettings` is true if the node has TLS or SASL settings.
  */
 export function parseListeners(
   listeners: Given,
@@ -53,7 +53,7 @@ export function parseListeners(
           `set an advertised address with --advertised-kafka ${name}://host:port`,
       )
     }
-    // One that is called like a protocol speaks it.
+    // An unmapped listener that is named after a security protocol uses that protocol.
     const securityProtocol = protocols.get(name) ?? securityProtocolOf(name) ?? 'PLAINTEXT'
     return {
       name,
@@ -66,7 +66,7 @@ export function parseListeners(
   })
 }
 
-/** A name of one's own means PLAINTEXT only on a node where nothing suggests that its line in the map was forgotten. */
+/** An unmapped custom listener name defaults to PLAINTEXT only if nothing suggests that its map entry was forgotten. */
 function checkMapped(
   names: readonly string[],
   protocols: ReadonlyMap<string, SecurityProtocol>,
@@ -82,7 +82,7 @@ function checkMapped(
   )
 }
 
-/** Kafka's own file also says it of controllers, which are no listeners here. */
+/** Parses `listener.security.protocol.map`. Kafka's files also map controller listeners, which do not exist here. */
 function parseProtocols(given: Given | undefined): ReadonlyMap<string, SecurityProtocol> {
   const pairs = (given?.text ?? '').split(',').filter((pair) => pair.trim() !== '')
   return new Map(

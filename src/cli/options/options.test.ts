@@ -1,5 +1,4 @@
-// The options table: names that can't be confused, precedence, and refusals that say what is wrong, where, and what was
-// probably meant.
+// Tests the settings table: unambiguous names, precedence, and errors that name the problem, its source and the likely intent.
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
@@ -15,7 +14,7 @@ const toml = (text: string): Partial<Sources> => ({ file: { name: 'chronik.toml'
 const listeners = (kafka: string[], advertised: string[] = []) =>
   start({ flags: { '--kafka': kafka, '--advertised-kafka': advertised } }).listeners
 
-/** Wrong options end with exit code 2 and a message. */
+/** Asserts that the action throws a usage error (exit code 2) with this message. */
 function refused(action: () => unknown, message: RegExp): void {
   assert.throws(action, (error) => {
     assert.ok(error instanceof Failure, String(error))
@@ -32,7 +31,7 @@ test('every setting has its own environment variable, and every flag its own nam
   assert.equal(new Set(flags).size, 17)
 })
 
-test('with nothing set, a node binds loopback on the known ports', () => {
+test('by default a node binds the standard ports on loopback', () => {
   const options = start({})
   assert.deepEqual(options.listeners, [{ name: 'PLAINTEXT', host: '127.0.0.1', port: 9092 }])
   assert.deepEqual(options.http, { host: '127.0.0.1', port: 6092 })
@@ -46,15 +45,15 @@ describe('precedence', () => {
   const file = toml('num.partitions = 2\n[log.retention]\nms = 5\n').file
   const environment = { CHRONIK_NUM_PARTITIONS: '3', CHRONIK_NODE_ID: '7', OTHER: 'x' }
 
-  test('the file before the defaults, nested tables as dotted names', () => {
+  test('the file overrides the defaults, and nested tables are dotted names', () => {
     assert.deepEqual(start({ file }).config, { 'num.partitions': '2', 'log.retention.ms': '5' })
   })
-  test('the environment before the file', () => {
+  test('the environment overrides the file', () => {
     const options = start({ file, environment })
     assert.equal(options.config['num.partitions'], '3')
     assert.equal(options.nodeId, 7)
   })
-  test('flags before the environment', () => {
+  test('flags override the environment', () => {
     const sets = ['num.partitions=4']
     const options = start({ file, environment, sets, flags: { '--node-id': ['8'] } })
     assert.equal(options.config['num.partitions'], '4')
@@ -78,7 +77,7 @@ auto.create.topics.enable = false
     )
     assert.equal(options.config['auto.create.topics.enable'], 'false')
   })
-  test('refuses what it does not know, with the place and the nearest name', () => {
+  test('rejects an unknown name, with its location and the nearest known name', () => {
     refused(() => given(toml('num.partition = 1')), /chronik\.toml: num\.partition.*num\.partitions\?/)
     refused(() => given(toml('retention.ms = 1')), /did you mean log\.retention\.ms\?/)
     refused(() => given(toml('zzz = 1')), /docs\/reference\/configuration\.md/)
@@ -88,11 +87,11 @@ auto.create.topics.enable = false
 })
 
 describe('the environment', () => {
-  test('refuses what it does not know', () => {
+  test('rejects unknown variables', () => {
     refused(() => given({ environment: { CHRONIK_NODE_IT: '1' } }), /CHRONIK_NODE_ID\?/)
     refused(() => given({ environment: { CHRONIK_LOG_DIRS: 'x' } }), /the variable for log.dirs is CHRONIK_DATA_DIR/)
   })
-  test('leaves what Kubernetes adds for a service named chronik', () => {
+  test('ignores the variables that Kubernetes adds for a service named chronik', () => {
     const environment = {
       CHRONIK_SERVICE_HOST: '10.0.0.1',
       CHRONIK_SERVICE_PORT_KAFKA: '9092',
@@ -105,13 +104,13 @@ describe('the environment', () => {
 })
 
 describe('values', () => {
-  test('invalid ones are refused wherever they stand, even below another that wins', () => {
+  test('invalid values are rejected in every source, even if another source overrides them', () => {
     refused(() => given({ flags: { '--node-id': ['x'] } }), /--node-id: .*whole number, such as 1$/)
     const environment = { CHRONIK_NODE_ID: '-1' }
     refused(() => given({ environment, flags: { '--node-id': ['1'] } }), /CHRONIK_NODE_ID: .*at least 0/)
     refused(() => given({ sets: ['log.cleanup.policy=shrink'] }), /--set log\.cleanup\.policy: .*shrink/)
   })
-  test('a setting of one listener alone', () => {
+  test('a setting can apply to a single listener', () => {
     const environment = { CHRONIK_LISTENER_NAME_MY_LAN_SSL_CLIENT_AUTH: 'required' }
     const sets = ['listener.name.wan.ssl.client.auth=requested']
     assert.deepEqual(start({ environment, sets }).config, {
@@ -121,7 +120,7 @@ describe('values', () => {
     refused(() => given({ sets: ['listener.name.wan.ssl.client.auth=yes'] }), /must be one of/)
     refused(() => given({ sets: ['listener.name.wan.num.partitions=1'] }), /for the whole node/)
   })
-  test('one place sets a thing once', () => {
+  test('a source may set a value only once', () => {
     refused(() => given({ flags: { '--node-id': ['1', '2'] } }), /given twice/)
     refused(() => given({ flags: { '--node-id': ['1'] }, sets: ['node.id=1'] }), /given twice/)
     refused(() => given({ sets: ['num.partitions=1', 'num.partitions=2'] }), /given twice/)
@@ -142,7 +141,7 @@ describe('listeners', () => {
       { name: 'V6', host: '::1', port: 3, advertisedHost: 'host' },
     ])
   })
-  test('one speaks what the map says, or what it is called', () => {
+  test("a listener's protocol comes from the map, or else from its name", () => {
     const protocols = (map: string) =>
       start({
         flags: { '--kafka': ['127.0.0.1:1', 'SSL://127.0.0.1:2', 'LAN://127.0.0.1:3'] },
@@ -153,7 +152,7 @@ describe('listeners', () => {
     assert.deepEqual(protocols('lan:ssl, SSL:PLAINTEXT'), [undefined, 'PLAINTEXT', 'SSL'])
     refused(() => protocols('LAN:TLS'), /"LAN:TLS" names no protocol; write NAME:PROTOCOL/)
   })
-  test('the port base moves what is not set', () => {
+  test('the port base shifts the ports that are not set explicitly', () => {
     const options = start({ flags: { '--port-base': ['19000'] } })
     assert.deepEqual([options.listeners[0]?.port, options.http?.port], [19_000, 19_001])
     const both = start({ flags: { '--port-base': ['19000'], '--http': ['127.0.0.1:1'] } })
@@ -182,7 +181,7 @@ describe('a cluster', () => {
     { nodeId: 2, host: 'localhost', port: 9193 },
     { nodeId: 3, host: '::1', port: 9194 },
   ]
-  test('from flags; without --raft a node listens at its own address of the list', () => {
+  test('from flags; without --raft a node listens on its own address in the peer list', () => {
     const flags = { '--node-id': ['2'], '--peers': [peers], '--rack': ['a'] }
     const options = start({ flags })
     const raft = { host: 'localhost', port: 9193 }

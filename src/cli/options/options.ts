@@ -1,5 +1,5 @@
-// The one table of what a node can be told at its start: every broker config under Kafka's name, and a few settings of the
-// process itself. The configuration file, the environment, the flags, the help and docs/reference/configuration.md all come from it.
+// The single table of a node's startup settings: every broker config under Kafka's name, and a few settings of the process itself.
+// The config file, environment variables, flags, help and docs/reference/configuration.md are all derived from it.
 
 import { allBrokerConfigs } from '../../base/config/broker-configs.ts'
 import { listenerConfigName } from '../../base/config/listener-configs.ts'
@@ -13,27 +13,27 @@ import {
 } from '../../base/config/definition.ts'
 
 export interface Setting {
-  /** Its name in the file and for `--set`: Kafka's, where Kafka has it. */
+  /** The setting's name in the file and for `--set`. It is Kafka's name if Kafka has the setting. */
   readonly key: string
-  /** Its environment variable. */
+  /** The name of the setting's environment variable. */
   readonly environment: string
   readonly flag: SettingFlag | undefined
   readonly definition: AnyConfigDefinition
 }
 
 export interface SettingFlag {
-  /** With the two dashes. */
+  /** The flag's name, including the two dashes. */
   readonly name: string
-  /** What stands for its value in the help. */
+  /** The placeholder for the flag's value in the help. */
   readonly value: string
-  /** Given several times, the values form a list. */
+  /** Whether the flag may be repeated, in which case its values form a list. */
   readonly repeatable: boolean
   readonly help: string
 }
 
 export const HTTP_OFF = 'off'
 
-/** Settings of the process, beside the broker configs. */
+/** Settings of the process itself, as opposed to broker configs. */
 export const processSettings = {
   http: stringConfig({
     default: '127.0.0.1:6092',
@@ -205,7 +205,7 @@ export const settings: readonly Setting[] = Object.entries({ ...processSettings,
 
 export const settingByKey: ReadonlyMap<string, Setting> = new Map(settings.map((setting) => [setting.key, setting]))
 
-/** Also of one listener alone: `listener.name.lan.ssl.client.auth`. */
+/** Looks up a setting by key, including per-listener keys such as `listener.name.lan.ssl.client.auth`. */
 export function findSetting(key: string): Setting | undefined {
   const ofListener = listenerConfigName(key)
   if (ofListener === undefined) return settingByKey.get(key)
@@ -215,7 +215,7 @@ export function findSetting(key: string): Setting | undefined {
 
 const MECHANISM_ENDING = /^(.+)_(plain|scram_sha_256|scram_sha_512|oauthbearer)$/
 
-/** As `findSetting`. What stands for a listener there has no dots, nor a minus. */
+/** Like `findSetting`, but by environment variable. A listener name in a variable cannot contain dots or hyphens. */
 export function findSettingByEnvironment(name: string): Setting | undefined {
   const own = settingByEnvironment.get(name)
   if (own !== undefined || !name.startsWith(LISTENER_ENVIRONMENT)) return own
@@ -239,10 +239,10 @@ export const settingByEnvironment: ReadonlyMap<string, Setting> = new Map(
 
 export const ENVIRONMENT_PREFIX = 'CHRONIK_'
 const LISTENER_ENVIRONMENT = 'CHRONIK_LISTENER_NAME_'
-/** The path of the configuration file. */
+/** The environment variable that holds the config file's path. */
 export const CONFIG_ENVIRONMENT = 'CHRONIK_CONFIG'
 
-/** `log.retention.ms` is CHRONIK_LOG_RETENTION_MS; our own `chronik.tail.cache.bytes` CHRONIK_TAIL_CACHE_BYTES. */
+/** Maps `log.retention.ms` to CHRONIK_LOG_RETENTION_MS, and `chronik.tail.cache.bytes` to CHRONIK_TAIL_CACHE_BYTES. */
 export function environmentName(key: string): string {
   const words = key.replace(/^chronik\./, '').replaceAll(/[.-]/g, '_')
   return `CHRONIK_${words.toUpperCase()}`

@@ -1,4 +1,4 @@
-// Properties files as Java reads them.
+// Tests that properties files are parsed as Java parses them.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,7 +8,7 @@ import { parseProperties } from './properties.ts'
 const entries = (text: string): Record<string, string> =>
   Object.fromEntries(parseProperties(text).map(({ name, text: value }) => [name, value]))
 
-test('separators, comments, blanks, and lines that go on', () => {
+test('separators, comments, white space and continuation lines', () => {
   const text = [
     '# a comment = none',
     '  ! another \\',
@@ -38,7 +38,7 @@ test('escapes', () => {
   assert.throws(() => parseProperties('a=1\nb=\\u12'), /line 2: \\u needs four/)
 })
 
-test('whatever a name and its value are, they come back as they were written', () => {
+test('any name and value survive a round trip', () => {
   const escaped = (text: string): string =>
     [...text].map((letter) => (/[\w.]/.test(letter) ? letter : unicode(letter))).join('')
   const unicode = (letter: string): string =>
@@ -55,7 +55,7 @@ test('whatever a name and its value are, they come back as they were written', (
   )
 })
 
-test('no text makes it fail with anything but a SyntaxError', () => {
+test('arbitrary text throws nothing but SyntaxError', () => {
   const unit = fc.constantFrom('\\', 'u', '0', 'a', '=', ':', ' ', '#', '\n', '\r', '\t')
   fc.assert(
     fc.property(fc.string({ unit, maxLength: 30 }), (text) => {

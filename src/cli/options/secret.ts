@@ -1,24 +1,24 @@
-// Secrets in files: read, and what to do where that fails.
+// Reads secrets from files, with errors that say how to fix a missing or unreadable file.
 
 import { DiskError } from '../../env/disk.ts'
 import { shellWord } from '../terminal/shell-words.ts'
 import { Failure } from '../../base/failure.ts'
 
-/** Fails with DiskError. */
+/** Reads a secret file and reports whether it is world-readable. Throws DiskError. */
 export type SecretReader = (path: string) => Promise<{ readonly text: string; readonly worldReadable: boolean }>
 
 export interface SecretWorld {
   readonly readSecret: SecretReader
-  /** For the person at the terminal. */
+  /** Prints a message for the user at the terminal. */
   readonly say: (text: string) => void
   readonly absolute: (path: string) => string
 }
 
 export interface SecretKind {
   readonly name: string
-  /** What else there is to do with a new one. */
+  /** Advice on what to do with a newly created secret, such as "copy it to every node". */
   readonly where: string
-  /** What prints a new one, where that is more than random characters. */
+  /** A shell command that prints a new secret. Absent if random characters suffice. */
   readonly content?: string
 }
 
@@ -45,7 +45,7 @@ const FIRST_USER: SecretKind = {
 const making = (path: string, { content = 'head -c 32 /dev/urandom | base64' }: SecretKind) =>
   `${content} > ${shellWord(path)}`
 
-/** Fails (Failure) with what is wrong; says what is doubtful. */
+/** Returns the trimmed secret. Throws `Failure` if the file is unreadable or empty, and warns if it is world-readable. */
 export async function readSecret(given: string, kind: SecretKind, world: SecretWorld): Promise<string> {
   const path = world.absolute(given)
   const { text, worldReadable } = await world.readSecret(path).catch((error: unknown) => {
@@ -60,7 +60,7 @@ export async function readSecret(given: string, kind: SecretKind, world: SecretW
   throw new Failure(`the ${kind.name} file ${path} is empty; make one with: ${making(path, kind)}`)
 }
 
-/** The name and the password in a file, as `name:password`. Fails as `readSecret`. */
+/** Reads `name:password` from a file. Throws like `readSecret`. */
 export async function readUser(
   given: string,
   world: SecretWorld,

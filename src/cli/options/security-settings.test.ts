@@ -35,7 +35,7 @@ test('per-listener and per-mechanism settings come from every source', async () 
   }
 })
 
-test("a line of Kafka's file is left out only if that lets in nobody more", () => {
+test("a line of Kafka's file is ignored only if that grants no additional access", () => {
   const jaas = (module: string, options: string) =>
     `listener.name.a.plain.sasl.jaas.config=${SECURITY}.${module} required ${options};`
   for (const line of [

@@ -25,7 +25,7 @@ test('each world-readable file with an unencrypted private key is named once', a
   assert.deepEqual(named, ['/open.key', '/open.pem'])
 })
 
-test('superusers that are separated by commas get a warning, and a distinguished name none', async () => {
+test('comma-separated superusers get a warning, but a distinguished name does not', async () => {
   const warnings = (superusers: string): Promise<string[]> =>
     securityWarnings({ 'super.users': superusers, 'authorizer.class.name': 'any' }, read)
   assert.match((await warnings('User:admin,User:bob')).join(), /is one principal; separate/)

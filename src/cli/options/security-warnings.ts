@@ -1,4 +1,4 @@
-// Security settings with which a node can run, but which are probably mistakes.
+// Warns of security settings that are valid but probably mistakes.
 
 import { superusersIn } from '../../base/config/superusers.ts'
 import { DiskError } from '../../env/disk.ts'

@@ -1,4 +1,4 @@
-// From what was set to what a node starts with.
+// Converts the merged settings into the options that a node starts with.
 
 import { startConfigDefinition } from '../../base/config/listener-configs.ts'
 import { MEMBERS_MAX } from '../../controller/members/member-image.ts'
@@ -13,39 +13,39 @@ import { parseCluster } from './cluster.ts'
 import { HTTP_OFF, settingByKey } from './options.ts'
 
 export interface StartOptions {
-  /** Undefined: the node finds its id in its data directory or its options, or the cluster assigns one. */
+  /** If undefined, the node takes its id from its data directory or its options, or the cluster assigns one. */
   readonly nodeId: number | undefined
-  /** As given; relative to the working directory unless absolute. */
+  /** An absolute path, or one relative to the working directory. */
   readonly dataDir: string
   readonly listeners: readonly Listener[]
   readonly http: Address | undefined
   readonly httpApi: 'loopback' | 'all'
   readonly httpEncryption: 'offered' | 'required'
   readonly httpMetrics: 'all' | 'rights'
-  /** As given; relative to the working directory unless absolute. */
+  /** An absolute path, or one relative to the working directory. */
   readonly httpTokenFile: string | undefined
-  /** As given; relative to the working directory unless absolute. */
+  /** An absolute path, or one relative to the working directory. */
   readonly firstUserFile: string | undefined
-  /** As given; relative to the working directory unless absolute. */
+  /** An absolute path, or one relative to the working directory. */
   readonly chaosReportsDir: string | undefined
   readonly cluster: StartCluster | undefined
   readonly rack: string | undefined
-  /** Absent: one. */
+  /** The number of shards. Defaults to one. */
   readonly shards?: number | 'auto'
-  /** Broker configs that were set, by Kafka's name, but for those that the fields above hold. */
+  /** The explicitly set broker configs, by Kafka's name, except those that the fields above hold. */
   readonly config: Readonly<Record<string, string>>
   readonly log: { readonly level: LogLevel; readonly json: boolean }
 }
 
-/** As ClusterOptions, but for the secret, which is read from its file. */
+/** Like `ClusterOptions`, but with the path of the secret's file instead of the secret. */
 export interface StartCluster extends Omit<ClusterOptions, 'secret' | 'lostDirectory'> {
-  /** As given; relative to the working directory unless absolute. */
+  /** An absolute path, or one relative to the working directory. */
   readonly secretFile: string | undefined
   /** See ClusterOptions. */
   readonly lostDirectory: string | undefined
 }
 
-/** What a node is started with, once the secret is read. */
+/** The options that a node starts with, after the secret files have been read. */
 export type NodeOptions = Omit<StartOptions, 'cluster' | 'httpTokenFile' | 'firstUserFile'> & {
   readonly httpToken: string | undefined
   readonly firstUser: ChronikOptions['firstUser']
@@ -76,7 +76,7 @@ const heldElsewhere = [
   'broker.rack',
 ]
 
-/** `inContainer`: see `parseListeners`. */
+/** `inContainer` words listener errors for a user who started a container; see `parseListeners`. */
 export function startOptions(gathered: Gathered, inContainer = false): StartOptions {
   const of = (key: string): Given => gathered.get(key) ?? defaultOf(key)
   const portBase = Number(of('port.base').text)
@@ -123,7 +123,7 @@ function parseShards({ text, place }: Given): number | 'auto' {
   throw usage(`${place}: give a number from 1 to ${MEMBERS_MAX}, or auto`)
 }
 
-/** Of Kafka listeners; the HTTP port has TLS settings of its own. */
+/** Whether the key is a TLS or SASL setting of the Kafka listeners. The HTTP port's own TLS settings do not count. */
 const isListenerSecurity = (key: string): boolean =>
   /(^|\.)(ssl|sasl)\./.test(key) && !key.startsWith('listener.name.http.')
 

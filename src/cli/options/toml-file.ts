@@ -1,4 +1,4 @@
-// TOML as people write it: read from the disk, and what is wrong in it named with its line and what to write.
+// Reads TOML files. Syntax errors are reported with their line and a suggested fix.
 
 import { DiskError, type Disk } from '../../env/disk.ts'
 import { Failure, usage } from '../../base/failure.ts'
@@ -7,10 +7,10 @@ import { findSetting } from './options.ts'
 import { withWholeNames } from './toml-names.ts'
 
 const BYTES_MAX = 1024 * 1024
-/** How the parser begins to say that a name stands there twice, or begins others. */
+/** The start of the parser's error for a key that is defined twice or is a prefix of other keys. */
 const REPEATED = 'trying to redefine'
 
-/** Fails with what is wrong in `text`, and where. */
+/** Parses `text` as TOML. Throws a usage error with the position of any syntax error. */
 export async function tomlIn(path: string, text: string): Promise<unknown> {
   const { parse, TomlError } = await import('smol-toml')
   try {
@@ -24,7 +24,7 @@ export async function tomlIn(path: string, text: string): Promise<unknown> {
         return parse(whole)
       } catch (other) {
         if (!(other instanceof TomlError)) throw other
-        // Where only the names were in each other's way, the second try got further, and says what is wrong.
+        // If the first attempt failed only on conflicting dotted names, the second got further and has the real error.
         if (isRepeated(error) && (other.line > error.line || !isRepeated(other))) last = other
       }
     }
@@ -35,12 +35,12 @@ export async function tomlIn(path: string, text: string): Promise<unknown> {
 
 const isRepeated = ({ message }: Error): boolean => firstLine(message).startsWith(REPEATED)
 
-/** The parser's words, and what to write where that can be told from the line. */
+/** Returns the parser's message, or a suggested fix if one can be derived from the line. */
 function why(message: string, line: string): string {
   const [, name = '', value = ''] = /^\s*([^=#]+?)\s*=\s*(.*?)\s*$/.exec(line) ?? []
   const key = looksLikeName(name) ? name : 'name'
   if (message.startsWith(REPEATED)) return `${key === name ? key : 'this name'} is given twice`
-  // Under a name that is not known, or is only the end of one, a value may be a password.
+  // Hide the value if the name is unknown or only the tail of a dotted name, because it may be a password.
   const isSecret = (findSetting(name)?.definition.type ?? 'password') === 'password'
   const shown = isSecret ? 'the value' : shownValue(value)
   const bare = isSecret ? '…' : shown.replaceAll(/^["'“”„‘’]+|["'“”„‘’]+$/g, '')
@@ -54,7 +54,7 @@ function why(message: string, line: string): string {
   return message
 }
 
-/** Of a configuration file, which is small. */
+/** Reads a whole config file, which must not exceed `BYTES_MAX`. */
 export async function readBytes(path: string, disk: Disk): Promise<Uint8Array> {
   try {
     const file = await disk.open(path, 'read')

@@ -1,4 +1,4 @@
-// Names that begin like others stand together in one file, whatever stands around them.
+// Tests that a name and longer names that it is a prefix of can coexist in one TOML file, whatever surrounds them.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -11,7 +11,7 @@ const read = (text: string): unknown => {
   return whole === undefined ? undefined : structuredClone(parse(whole))
 }
 
-test('a name may have a value and go on in others', () => {
+test('a name may have a value and also be a prefix of other names', () => {
   assert.deepEqual(read('http = "off"\nhttp.api = "all"\n[max]\nconnections = 3 # few\n'), {
     http: 'off',
     'http.api': 'all',
@@ -21,7 +21,7 @@ test('a name may have a value and go on in others', () => {
   assert.deepEqual(read(tables), { 'max.connections': 1, 'max.connections.per.ip': 2 })
 })
 
-test('strings, lists and comments are no names', () => {
+test('strings, lists and comments are not treated as names', () => {
   const text = `
 listeners = [ # "a
   "A://h:1", 'B]', # ]
@@ -35,7 +35,7 @@ d = { e = [1, 2] }
   assert.deepEqual(read(text), { listeners: ['A://h:1', 'B]'], a: 'x # = [" ', b: 'c = 1\n', d: { e: [1, 2] } })
 })
 
-test('lines stay where they are, and what is no list of names is left to the parser', () => {
+test('line numbers are preserved, and text that is not a list of keys is left to the parser', () => {
   const text = '# first\n\n[a]\nb = 1\r\n# x\nc = [\n2]\n'
   assert.equal(withWholeNames(text)?.split('\n').length, text.split('\n').length)
   for (const wrong of ['[[a]]\nb = 1', 'a', '= 1', 'a b = 1', '[a\nb = 1', '"a\nb" = 1']) {
@@ -43,7 +43,7 @@ test('lines stay where they are, and what is no list of names is left to the par
   }
 })
 
-test('what any file says is the same under whole names', () => {
+test('rewriting with whole names preserves the meaning of any file', () => {
   const key = fc.stringMatching(/^[a-z0-9_ #=[-]{1,6}$/)
   const value = fc.oneof(fc.integer(), fc.boolean(), fc.string(), fc.array(fc.string(), { maxLength: 3 }))
   const table = fc.dictionary(key, fc.oneof(value, fc.dictionary(key, value, { minKeys: 1, maxKeys: 3 })))

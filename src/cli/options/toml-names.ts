@@ -1,7 +1,8 @@
-// Dotted names in TOML. To TOML `http.api` is an entry of the table `http`, so that `http` can't have a value beside it; to us both are
-// names of settings. This writes such a file anew with each name as one quoted key, line by line, for the parser to read.
+// Allows overlapping dotted names in TOML. TOML treats `http.api` as an entry of the table `http`, so `http` cannot also have a
+// value, but both are setting names. This rewrites such a file, line by line, with each name as one quoted key that the parser
+// accepts.
 
-/** Undefined where the text is no list of names, tables and values: the parser then says what is wrong with it. */
+/** Returns undefined if the text is not a sequence of keys, tables and values. The parser then reports the error. */
 export function withWholeNames(text: string): string | undefined {
   let table = ''
   let written = ''
@@ -27,7 +28,7 @@ export function withWholeNames(text: string): string | undefined {
   return written
 }
 
-/** A name in its parts, bare or quoted; `end` is behind the blanks that follow. */
+/** Parses a dotted key whose parts are bare or quoted. `end` is the index after any trailing white space. */
 function keyAt(text: string, from: number): { readonly name: string; readonly end: number } | undefined {
   const part = /[ \t]*(?:([\w-]+)|"([^"\\\n]*)"|'([^'\n]*)')[ \t]*/y
   const parts: string[] = []
@@ -40,7 +41,7 @@ function keyAt(text: string, from: number): { readonly name: string; readonly en
   }
 }
 
-/** Where the value's last line ends: behind its strings, and its brackets with all that they hold. */
+/** Returns the index at which the value's last line ends, skipping over strings and nested brackets. */
 function valueEnd(text: string, from: number): number {
   const token = /"""[^]*?"""|'''[^]*?'''|"(?:\\.|[^"\\\n])*"|'[^'\n]*'|#[^\n]*|[^]/y
   token.lastIndex = from

@@ -1,20 +1,20 @@
-// Rows of cells from lines of text, as spreadsheets write them (RFC 4180) and people type them.
+// Parses lines of CSV into rows of cells, both as spreadsheets write them (RFC 4180) and as people type them.
 
 import { Failure } from '../../base/failure.ts'
 
 export interface Row {
-  /** Where it begins, from 1. */
+  /** The line on which the row begins, counted from 1. */
   readonly line: number
   readonly cells: readonly string[]
 }
 
-/** A quoted cell may hold line breaks; one of this many characters is rather a quote that nobody closed. */
+/** A quoted cell may contain line breaks. One that grows to this many characters is assumed to be an unclosed quote. */
 const CELL_LENGTH_MAX = 16 * 1024 * 1024
 
 export class CsvRows {
   readonly #delimiter: string
   #cells: string[] = []
-  /** What there is of a quoted cell that goes on in the next line. */
+  /** The text so far of a quoted cell that continues on the next line. */
   #open: string | undefined
   #openedAt = 0
   #line = 0
@@ -23,7 +23,7 @@ export class CsvRows {
     this.#delimiter = delimiter
   }
 
-  /** The row that ends with this line, which counts from 1; undefined within a quoted cell. Throws Failure. */
+  /** Returns the row that ends on this line (counted from 1), or undefined inside a quoted cell. Throws `Failure`. */
   push(text: string, line: number): Row | undefined {
     if (this.#open === undefined) this.#line = line
     if (this.#open === undefined && !text.includes('"')) {
@@ -42,12 +42,12 @@ export class CsvRows {
     return row
   }
 
-  /** Fails where a quoted cell is still open. */
+  /** Throws if a quoted cell is still open. */
   end(): void {
     if (this.#open !== undefined) throw this.#neverClosed()
   }
 
-  /** Takes the cell that begins at `at`; gives where the next one would begin. */
+  /** Parses the cell that begins at `at`, and returns the index at which the next cell would begin. */
   #cell(text: string, at: number, line: number): number {
     const quote = /[^\S\t]*"/y
     quote.lastIndex = at
@@ -57,12 +57,12 @@ export class CsvRows {
     }
     const next = text.indexOf(this.#delimiter, at)
     const end = next < 0 ? text.length : next
-    // A quote within a cell is one, as in 5" pipes.
+    // A quote inside an unquoted cell is literal, as in 5" pipes.
     this.#cells.push(text.slice(at, end).trim())
     return end + this.#delimiter.length
   }
 
-  /** As `#cell`, from behind the opening quote on. */
+  /** Like `#cell`, for a quoted cell. `from` is the index after the opening quote. */
   #quoted(text: string, from: number, before: string, line: number): number {
     let cell = before
     for (let at = from; ;) {

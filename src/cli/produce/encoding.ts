@@ -75,7 +75,7 @@ export class ProduceEncoding implements InputEncoder {
       }
       const batch = records.slice(start, end)
       let failure: Failure | undefined
-      // Each failure cuts the batch, so the last one is that of the earliest line.
+      // Each failure truncates the batch, so the last failure is the one on the earliest line.
       for (const target of this.#targets) failure = (await this.#replace(batch, target)) ?? failure
       yield batch
       if (failure !== undefined) throw failure
@@ -86,7 +86,7 @@ export class ProduceEncoding implements InputEncoder {
     return this.#schemas.codecs.close()
   }
 
-  /** Encodes one part of each record in place, and cuts `batch` before the first record that does not fit. Null stays null. */
+  /** Encodes the key or value of each record in place, and truncates `batch` at the first record that fails. Null stays null. */
   async #replace(batch: InputRecord[], target: Target): Promise<Failure | undefined> {
     const { part, subject, schema } = target
     const indexes = [...batch.keys()].filter((i) => batch[i]![part] !== null)
@@ -103,7 +103,7 @@ export class ProduceEncoding implements InputEncoder {
       batch[index] = {
         ...record,
         [part]: frameWithSchemaId(schema.id, result.value),
-        // Deserializers would prefer a copied header to the new id.
+        // Drop any schema id header, because deserializers would prefer it to the new id.
         headers: (record.headers ?? []).filter(({ key }) => !isSchemaIdHeader(key, part)),
       }
     }
@@ -120,7 +120,7 @@ export class ProduceEncoding implements InputEncoder {
     }
     const results = await this.#run(texts, target)
     if (target.part === 'value' || this.#kind === 'json') return results
-    // A key in a cell or before a separator may be a string without quotes.
+    // A key from a CSV cell or before a separator may be an unquoted string, so retry it with quotes.
     const bare = [...texts.keys()].filter((i) => !results[i]!.ok && !/^\s*[{["]/.test(texts[i]!))
     const quoted = bare.map((i) => JSON.stringify(texts[i]))
     for (const [n, result] of (await this.#run(quoted, target)).entries()) results[bare[n]!] = result

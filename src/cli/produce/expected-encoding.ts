@@ -20,7 +20,7 @@ import type { EncodingOptions } from './encoding.ts'
 const LOOKUP_MS_MAX = 2000
 const SCHEMA_OPTIONS: Readonly<Record<RecordPart, string>> = { key: '--key-schema', value: '--schema' }
 
-/** Returns the function that is shown each record. It warns once for keys and once for values. */
+/** Returns a function to call with each record. It warns at most once for keys and once for values. */
 export async function mismatchWarning(
   world: DataWorld,
   cluster: Cluster,

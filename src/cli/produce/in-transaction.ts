@@ -14,23 +14,26 @@ import type { InputFormat } from './record-input.ts'
 import { InputSender } from './input-sender.ts'
 
 export interface TransactionPlan {
-  /** Undefined: a new one for each run, so that two runs never fence each other. */
+  /** If undefined, each run generates a new id, so that two runs never fence each other. */
   readonly transactionalId: string | undefined
-  /** Undefined: by the size of the input. */
+  /** If undefined, the transaction timeout is derived from the size of the input. */
   readonly timeoutMs: number | undefined
   readonly producer: Partial<ProducerOptions>
   readonly quiet: boolean
-  /** Another command for the same cluster. */
+  /** Formats a suggested command line that targets the same cluster. */
   readonly suggest: (words: string, ...operands: string[]) => string
 }
 
-/** One prefixed ACL covers every run. */
+/** The prefix of generated transactional ids, so that one prefixed ACL covers every run. */
 export const TRANSACTIONAL_ID_PREFIX = 'chronik-produce-'
 
 const TIMEOUT_MS_MIN = 60_000
 /** The default of transaction.max.timeout.ms. */
 const TIMEOUT_MS_MAX = 900_000
-/** Far slower than any healthy cluster. The timeout should be short all the same: it is how long a killed run holds up readers. */
+/**
+ * The throughput assumed for the timeout. It is far below that of a healthy cluster, but no lower, because a killed run blocks
+ * consumers until the timeout.
+ */
 const BYTES_PER_MS = 1000
 const STOPPED = 'stopped before the commit'
 
@@ -114,10 +117,10 @@ class TransactionRun {
         whenRoom: () => this.#producer.whenRoom(),
         send: (record) => {
           if (this.#sender.isStopped) throw new Failure(STOPPED)
-          // The coordinator's clock starts with the first record too.
+          // Start the timer with the first record, as the coordinator does.
           deadline ??= timers.after(this.#timeoutMs, () => this.#cancelled.reject(tooLong))
           const result = this.#producer.send(record)
-          // The input may be idle, and so never look at the result.
+          // Cancel on failure here, because the send loop may be waiting for input and would not notice.
           result.catch((error: unknown) => this.#cancelled.reject(this.#producer.failure ?? error))
           return result
         },
@@ -157,7 +160,7 @@ class TransactionRun {
     return new Failure(lines.join('\n'), { cause: error })
   }
 
-  /** False if the transaction may still be open. */
+  /** Aborts the transaction. Returns false if it may still be open. */
   async #abort(): Promise<boolean> {
     try {
       await this.#producer.abort()
@@ -169,7 +172,7 @@ class TransactionRun {
     return true
   }
 
-  /** So that a consumer that a script starts next finds the last stable offset behind these records. */
+  /** Waits for the markers, so that a consumer that a script starts next sees the last stable offset past these records. */
   async #awaitMarkers(): Promise<void> {
     if (this.#stoppedAtMs !== undefined) return
     try {

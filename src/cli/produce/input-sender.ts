@@ -1,4 +1,4 @@
-// Reads the input of `chronik produce`, hands its records to a producer, shows the progress, and counts what became of them.
+// Reads the input of `chronik produce`, passes its records to a producer, shows progress, and counts the outcomes.
 
 import { Failure } from '../../base/failure.ts'
 import { type Produced, ProduceError } from '../../client/producer/produce-batch.ts'
@@ -29,7 +29,7 @@ export class InputSender {
     this.#progress = new Progress(world, quiet)
   }
 
-  /** The input came to its own end, and all its records were handed over. */
+  /** True if the input ended normally and all its records were passed to the producer. */
   get hasEnded(): boolean {
     return this.#reading.ended
   }
@@ -80,7 +80,7 @@ export class InputSender {
   }
 }
 
-/** Goes through a file, and fails before anything of it is written. */
+/** Validates the whole input file, so that an invalid line fails the command before anything is written. */
 export async function checkInputFile(world: DataWorld, format: InputFormat, quiet: boolean): Promise<void> {
   const reading = new Reading(world)
   const progress = new Progress(world, quiet)
@@ -96,13 +96,13 @@ export async function checkInputFile(world: DataWorld, format: InputFormat, quie
   }
 }
 
-/** Where we are in the input. */
+/** Reads the input and tracks how much of it has been read. */
 class Reading {
   readonly #world: DataWorld
   #bytes = 0
-  /** By Ctrl-C. */
+  /** True if reading was stopped early, as by Ctrl-C. */
   stopped = false
-  /** Everything was read. */
+  /** True once the whole input has been read. */
   ended = false
 
   constructor(world: DataWorld) {
@@ -117,7 +117,7 @@ class Reading {
     }
   }
 
-  /** `40%`; empty where the size is not known. */
+  /** The fraction read so far, such as `40%`. Empty if the size is unknown. */
   get share(): string {
     const size = this.#world.inputFile?.bytes ?? 0
     return size === 0 ? '' : `${Math.min(100, Math.floor((100 * this.#bytes) / size))}%`
@@ -151,7 +151,7 @@ class Progress {
   }
 }
 
-/** What became of the records. */
+/** Counts the records that were written, were refused, or have an unknown outcome. */
 class Tally {
   written = 0
   bytes = 0

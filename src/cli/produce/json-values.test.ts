@@ -1,4 +1,4 @@
-// Objects are found however they are laid out.
+// Tests that JSON objects are found in any layout.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -12,7 +12,7 @@ function cut(text: string): JsonText[] {
   return found
 }
 
-test('the same objects, one a line, in a list, over several lines', () => {
+test('finds the same objects one per line, in an array, or spread over several lines', () => {
   const object = fc.dictionary(fc.string(), fc.jsonValue())
   fc.assert(
     fc.property(fc.array(object, { minLength: 1, maxLength: 6 }), (objects) => {
@@ -35,12 +35,12 @@ test('the same objects, one a line, in a list, over several lines', () => {
   )
 })
 
-test('each object knows its line, and what is broken comes out where it is', () => {
+test('each object has its line number, and malformed text is returned at its position', () => {
   assert.deepEqual(
     cut('[\n  {\n    "a": 1\n  },\n  {"b": "}"}\n]').map(({ line }) => line),
     [2, 5],
   )
-  // One a line: a broken one does not take those behind it along.
+  // With one object per line, a malformed line does not swallow the following ones.
   assert.deepEqual(cut('{"a":1}\n{"b":\n{"c":1}')[1], { line: 2, text: '{"b":' })
   assert.deepEqual(cut('{"a":"cut\n{"b":1}'), [
     { line: 1, text: '{"a":"cut' },
@@ -55,7 +55,7 @@ test('each object knows its line, and what is broken comes out where it is', () 
   assert.throws(() => cut('\n{"a":\n{"b":1}'), /line 2: the JSON value that begins here is never closed/)
 })
 
-test('long strings are no trouble', () => {
+test('handles long strings', () => {
   for (const content of ['x'.repeat(1e7), '"\n\\'.repeat(1e6)]) {
     const text = JSON.stringify({ value: content })
     assert.deepEqual(cut(text), [{ line: 1, text }])

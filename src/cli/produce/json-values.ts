@@ -1,10 +1,9 @@
-// Cuts JSON into its objects: one a line, as programs write them to each other, or over several lines and in a list, as people and
-// exports save them.
+// Splits JSON input into objects, whether they are one per line (JSON Lines), pretty-printed, or in an array.
 
 import { Failure } from '../../base/failure.ts'
 
 export interface JsonText {
-  /** Where it begins, from 1. */
+  /** The line on which the value begins, counted from 1. */
   readonly line: number
   readonly text: string
 }
@@ -12,19 +11,19 @@ export interface JsonText {
 const LENGTH_MAX = 64 * 1024 * 1024
 
 export class JsonValues {
-  /** Whether lines are objects, so that a broken one does not take others along. The first one decides; undefined before it. */
+  /** Whether each line is one object, so that a malformed line does not swallow others. Undefined until the first line decides. */
   #byLine: boolean | undefined
-  /** In a list that is all of the input. */
+  /** True while inside a top-level array. */
   #inList = false
-  /** Of what is open, where it began; the brackets in it that are not closed yet. */
+  /** The state of the unfinished value: its first line, its text so far, its length and its bracket depth. */
   #line = 0
   #parts: string[] = []
   #length = 0
   #depth = 0
 
-  /** The objects that end with this line, which counts from 1 and is not blank. Throws Failure. */
+  /** Returns the objects that end on this line, which is counted from 1 and must not be blank. Throws `Failure`. */
   take(text: string, line: number): readonly JsonText[] {
-    // What begins with a lone bracket goes over several lines all the same.
+    // A line with only an opening brace starts a multi-line object, even in line-by-line mode.
     const isWhole = this.#depth === 0 && text.length > 1 && text.startsWith('{')
     if (this.#byLine === true && isWhole) return [{ line, text }]
     const isFirst = this.#byLine === undefined
@@ -33,7 +32,7 @@ export class JsonValues {
     return values
   }
 
-  /** Fails where something is still open. */
+  /** Throws if a value or the top-level array is still open. */
   end(): void {
     if (this.#depth > 0) throw new Failure(`line ${this.#line}: the JSON value that begins here is never closed`)
     if (this.#inList) throw new Failure('the JSON array is never closed; the input may be truncated')
@@ -58,14 +57,14 @@ export class JsonValues {
         this.#line = line
         from = match.index
         if (!isOpening) {
-          // The rest of the line is no object, which its reader reports.
+          // The rest of the line is not an object. Return it as is, and the caller's parser reports the error.
           this.#inList = false
           return [...values, { line, text: text.slice(from) }]
         }
       }
       if (isOpening) this.#depth++
       else if (found === '}' || found === ']') this.#depth--
-      // A string ends in its line, or is none: then what reads the value says so.
+      // A string must end on its line. If it does not, the value ends here and the caller's parser reports the error.
       const isBroken = found === '"' && !skipString(text, token)
       if (this.#depth > 0 && !isBroken) continue
       if (isBroken) token.lastIndex = text.length
@@ -89,7 +88,7 @@ export class JsonValues {
   }
 }
 
-/** Moves on to behind the string in which `token` stands; false where it does not end. */
+/** Advances `token` past the string that it is in. Returns false if the string is not terminated. */
 function skipString(text: string, token: RegExp): boolean {
   for (let quote = token.lastIndex - 1; ;) {
     quote = text.indexOf('"', quote + 1)

@@ -1,14 +1,14 @@
-// Cuts input into lines, as bytes: what stands between line feeds is nobody's business here.
+// Splits input bytes into lines at line feeds, without interpreting their content.
 
 import { Failure } from '../../base/failure.ts'
 
-/** A line is at most so long; beyond it the input is hardly lines. */
+/** The maximum line length. Input with longer lines is probably not line-oriented. */
 const LINE_BYTES_MAX = 64 * 1024 * 1024
 const LINE_FEED = 10
 
 /**
- * The lines without their line feeds, those that end in one chunk together; the last one need not have a line feed, unless the input
- * `isCut`: then it is the beginning of one, and left out.
+ * Yields the lines that end in each chunk, without their line feeds. The last line need not end with a line feed, unless `isCut`
+ * reports that the input was interrupted: the partial line is then dropped.
  */
 export async function* linesOf(
   input: AsyncIterable<Uint8Array>,

@@ -1,5 +1,5 @@
-// JSON lines give the same records however they were saved, or the line that is wrong; plain lines are bytes, unless they are to
-// be trimmed.
+// Tests that JSON lines yield the same records however the file was saved, and that errors name the line. Plain lines are bytes
+// unless they are trimmed.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -20,7 +20,7 @@ const PLAIN: InputFormat = {
 const JSON_LINES: InputFormat = { ...PLAIN, kind: 'json' }
 const TRIMMED: InputFormat = { ...PLAIN, trim: true }
 
-/** Key and value of each record, as text of one character a byte. */
+/** Returns each record's key and value as a string with one character per byte. */
 async function read(input: string | Uint8Array, format: InputFormat, chunkBytes = 1000) {
   const bytes = Buffer.from(input)
   const chunks = async function* (): AsyncGenerator<Uint8Array> {
@@ -49,7 +49,7 @@ test('plain lines are bytes, with a key before the separator', async () => {
   await assert.rejects(read('a::1\nno separator', keyed), /line 2 has no key separator "::"/)
 })
 
-test('who sends lines hears once what of them may not be meant', async () => {
+test('a probable mistake in plain lines is pointed out once', async () => {
   const seconds =
     'line 1: the timestamp 1798033569 is read as milliseconds, which is a date in 1970; if it is in seconds, put it in quotes'
   for (const [text, remarks, format = PLAIN] of [
@@ -91,7 +91,7 @@ test('trimmed lines are text', async () => {
   assert.deepEqual(await read(latin1, { ...TRIMMED, encoding: 'latin1' }), [[null, 'caf\xc3\xa9']])
 })
 
-test('JSON lines are the same in whatever way they were saved', async () => {
+test('JSON lines yield the same records however the file was saved', async () => {
   const line = fc.tuple(
     fc.string({ unit: 'grapheme' }),
     fc.constantFrom('', ' ', '\t', '\u00A0', '\uFEFF'),
@@ -117,7 +117,7 @@ test('JSON lines are the same in whatever way they were saved', async () => {
   )
 })
 
-test('a list, and objects over several lines, are taken too', async () => {
+test('arrays and multi-line objects are accepted too', async () => {
   const objects = [
     { key: 'a', value: { n: 1 } },
     { key: 'b', value: 'x' },
@@ -137,7 +137,7 @@ test('a list, and objects over several lines, are taken too', async () => {
   await assert.rejects(read('[{"value":1},\n{"value":', JSON_LINES), /line 2: .* is never closed/)
 })
 
-test('a line that is wrong is counted as an editor counts', async () => {
+test('errors have the line number that an editor shows', async () => {
   for (const lineEnd of ['\n', '\r\n', '\r']) {
     const text = ['{"value":"1"}', '', '{"value":"2"}', '{"value":'].join(lineEnd)
     await assert.rejects(read(text, JSON_LINES), /^Failure: line 4: invalid JSON/)

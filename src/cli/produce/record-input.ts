@@ -1,5 +1,5 @@
-// What `produce` reads, as records. Plain lines are bytes and stay as they are; JSON, and lines that are to be trimmed, are text, as
-// people, Windows and spreadsheets save it.
+// Turns the input of `produce` into records. Plain lines are bytes and are sent unchanged. JSON, CSV and trimmed lines are text, and
+// may have the encodings and line endings that Windows and spreadsheets use.
 
 import type { ProducerRecord } from '../../client/producer/producer-placement.ts'
 import { Failure } from '../../base/failure.ts'
@@ -11,22 +11,22 @@ import { type Remark, type TableFormat, TableRecords } from './table-records.ts'
 import { converted, notText, TextConverter, textFrom } from '../text-encoding.ts'
 
 export interface InputFormat extends TableFormat {
-  /** What text is: JSON objects, one a line, or a spreadsheet's table; undefined: plain lines. */
+  /** The input's structure: JSON objects or a CSV table. Undefined means plain lines. */
   readonly kind: 'json' | 'csv' | undefined
-  /** Stands between key and value of a plain line; undefined: there is no key. */
+  /** Separates the key from the value in a plain line. If undefined, records have no key. */
   readonly keySeparator: string | undefined
-  /** Plain lines are text: white space around it does not count, nor do blank lines. */
+  /** Treats plain lines as text: surrounding white space is removed and blank lines are skipped. */
   readonly trim: boolean
-  /** Of what is text; undefined: UTF-8, or UTF-16 where it begins so. */
+  /** The encoding of text input. Undefined means UTF-8, or UTF-16 if the first bytes indicate it. */
   readonly encoding: string | undefined
   readonly encoder?: InputEncoder
-  /** Sees each record before it is sent. */
+  /** Called with each record before it is sent. */
   readonly inspect?: (record: ProducerRecord) => void
 }
 
 export interface InputEncoder {
   readonly parts: readonly RecordPart[]
-  /** Throws Failure for a record that does not fit, after yielding those before it. */
+  /** Throws `Failure` for a record that does not match the schema, after yielding the records before it. */
   encode(records: readonly InputRecord[]): AsyncIterable<readonly InputRecord[]>
 }
 
@@ -34,15 +34,15 @@ const CARRIAGE_RETURN = 13
 
 /** Turns lines into records. */
 interface LineReader {
-  /** The records that are whole with this line, which comes without its line feed. Throws Failure. */
+  /** Takes a line without its line feed, and returns the records that it completes. Throws `Failure`. */
   take(bytes: Uint8Array): readonly ProducerRecord[]
-  /** Those that were held back. Throws Failure. */
+  /** Returns any records still buffered at the end of the input. Throws `Failure`. */
   end(): readonly ProducerRecord[]
 }
 
 /**
- * The records of `input`, many together. Throws Failure, which names the line. `remark` is told, once each, what is taken
- * as it stands though it may not be meant so.
+ * Yields the records of `input` in batches. Throws a `Failure` that names the line. `remark` is called once for each kind of input
+ * that is accepted as is but may be a mistake.
  */
 export async function* inputRecords(
   input: AsyncIterable<Uint8Array>,
@@ -67,18 +67,18 @@ async function* parsedRecords(
   for await (const lines of linesOf(isPlain ? input : converted(input, converter), isCut)) {
     const records: ProducerRecord[] = []
     try {
-      // One by one, since a line may be a list of a million objects.
+      // Push one by one instead of spreading, because a line may be an array of a million objects.
       for (const line of lines) for (const record of reader.take(line)) records.push(record)
     } finally {
-      // Also where a line is wrong: what was before it counts.
+      // Yield the preceding records even if a line is invalid.
       yield records
     }
   }
-  // Of input that is cut, the last row may be the beginning of one.
+  // If the input was interrupted, the last row may be incomplete.
   if (isCut?.() !== true) yield reader.end()
 }
 
-/** Whether every input makes records; else one that can be read twice is looked through first. */
+/** Whether no input can be invalid in this format. Otherwise an input file is validated before anything is sent. */
 export function takesAnything({ kind, keySeparator, trim }: InputFormat): boolean {
   return kind === undefined && !trim && keySeparator === undefined
 }
@@ -183,7 +183,7 @@ class TextLines implements LineReader {
   #takeLine(untrimmed: string): readonly ProducerRecord[] {
     this.#line++
     if (this.#table !== undefined) return this.#table.take(untrimmed, this.#line)
-    // This takes off byte order marks, too: there is one in the middle where files were joined.
+    // `trim` also removes byte order marks, which occur mid-stream in concatenated files.
     const text = untrimmed.trim()
     if (text === '') return []
     if (this.#format.kind === 'json') {
@@ -195,14 +195,14 @@ class TextLines implements LineReader {
   }
 }
 
-/** Whether a number of milliseconds is, as seconds, a time from 2001 to 2286: as such it is one of early 1970. */
+/** Whether a timestamp is probably in seconds: as seconds it is between 2001 and 2286, as milliseconds in early 1970. */
 const mayBeSeconds = (timestampMs: number): boolean => timestampMs >= 1e9 && timestampMs < 1e10
 
 function trimmed(bytes: Uint8Array | null): Uint8Array | null {
   return bytes === null ? null : Buffer.from(Buffer.from(bytes).toString().trim())
 }
 
-/** `line` counts from 1, for messages. */
+/** Builds a record from a plain line. `line` is its number from 1, for error messages. */
 export function recordFromBytes(
   bytes: Uint8Array,
   line: number,

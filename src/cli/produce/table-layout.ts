@@ -4,7 +4,7 @@
 import { Failure } from '../../base/failure.ts'
 import type { Row } from './csv.ts'
 
-/** More lines above a header are more likely data than a title. */
+/** The maximum number of title rows. More rows above a header are probably data. */
 const TITLE_ROWS_MAX = 3
 
 const filled = ({ cells }: Row): readonly string[] => cells.filter((cell) => cell !== '')
@@ -13,7 +13,7 @@ export const isBlank = ({ cells }: Row): boolean => cells.every((cell) => cell =
 /** A comment, or the fence of a Markdown code block. */
 const isComment = ({ cells }: Row): boolean => cells.length === 1 && /^(# |```)/.test(cells[0]!)
 
-/** Also dates, times and amounts. */
+/** Also matches dates, times and currency amounts. */
 const isNumeric = (cell: string): boolean => /^[^\p{L}\d]*\d[^\p{L}]*$/u.test(cell)
 
 /** The columns that hold only numbers, up to the first empty row after the data. */
@@ -36,7 +36,10 @@ export function numericColumns(rows: readonly Row[]): readonly number[] {
 const namesNumbers = (row: Row, numeric: readonly number[]): boolean =>
   numeric.length > 0 && numeric.every((i) => (row.cells[i] ?? '') !== '') && !filled(row).some(isNumeric)
 
-/** `isProse`: whether a line's commas are followed by spaces, as in `Initech, Inc.`. Throws Failure if another row may be the header. */
+/**
+ * Throws `Failure` if another row could be the header. `isProse` tells whether a row's commas are followed by spaces, as in `Initech,
+ * Inc.`.
+ */
 export function checkHeader(header: Row, rows: readonly Row[], isProse: (row: Row) => boolean): void {
   const at = rows.indexOf(header)
   const below = rows.slice(at + 1)
@@ -90,7 +93,7 @@ const SUM = /^(grand |sub-?)?(totals?|sum|summe|gesamt|insgesamt|somme|suma|tota
 
 const isSum = (row: Row): boolean => row.cells.includes('') && SUM.test(filled(row)[0] ?? '')
 
-/** A row such as `kg`, `EUR` below the header: mostly empty, without digits, and followed by a full row. */
+/** Whether `row` looks like units (`kg`, `EUR`) below the header: mostly empty, without digits, and followed by a full row. */
 export function areUnits(row: Row, next: Row): boolean {
   const units = filled(row)
   return units.every((cell) => !/\d/.test(cell)) && units.length * 2 <= filled(next).length
@@ -101,7 +104,7 @@ export interface TableShape {
   readonly numeric: readonly number[]
 }
 
-/** Throws Failure if the table may have ended before this row. `afterGap`: an empty row separates it from earlier data. */
+/** Throws `Failure` if the table may have ended before this row. `afterGap` is true if an empty row separates it from earlier data. */
 export function checkIsData(row: Row, shape: TableShape, afterGap: boolean): void {
   const doubt = doubtAbout(row, shape, afterGap)
   if (doubt === undefined) return

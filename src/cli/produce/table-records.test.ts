@@ -1,4 +1,4 @@
-// A table gives the same records however a spreadsheet or a person wrote it down; what can't be told is refused with its line.
+// Tests that a CSV table yields the same records however it was written, and that ambiguous input is rejected with its line.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -26,7 +26,7 @@ function read(text: string, format: Partial<TableFormat> = {}) {
 
 const ORDERS = ['{"id":"7","name":"Ann, Bo","price":"1,50"}', '{"id":"8","name":"","price":"2,00"}']
 
-test('the same table, as programs and people write it', () => {
+test('the same table is parsed from every CSV dialect', () => {
   for (const text of [
     'id;name;price\n7;Ann, Bo;1,50\n8;;2,00\n',
     'id,name,price\n7,"Ann, Bo","1,50"\n8,,"2,00"',
@@ -52,7 +52,7 @@ test('the same table, as programs and people write it', () => {
   assert.deepEqual(read('a:b\n1:2', { delimiter: ':' }).values, ['{"a":"1","b":"2"}'])
 })
 
-test('who sends a table hears how it was understood', () => {
+test('the user is told how the table was interpreted', () => {
   assert.deepEqual(read('Orders\n\nid;price\n1;5\n2;6').remarks, [
     'skipped line 1 as a title: "Orders"',
     'line 3 is the header: id, price',
@@ -100,7 +100,7 @@ test('an ambiguous end of the table is refused, and --last-line settles it', () 
   }
 })
 
-test('what can not be told is refused, with its line', () => {
+test('ambiguous input is rejected with its line number', () => {
   const long = Array.from({ length: 40 }, (_, i) => `${i};x\n`).join('')
   for (const [text, message, format] of [
     [
@@ -129,7 +129,7 @@ test('what can not be told is refused, with its line', () => {
   }
 })
 
-test('whatever cells hold, a table brings it', () => {
+test('any cell content survives a round trip', () => {
   const cell = fc.oneof(
     fc.string({ unit: 'grapheme' }),
     fc.array(fc.constantFrom('"', ';', ',', '\t', '|', '\n', ' ', 'x'), { maxLength: 6 }).map((all) => all.join('')),

@@ -1,5 +1,5 @@
-// A spreadsheet's table as records: each row becomes a JSON object of the columns' names. A title above the header is skipped with
-// a warning, and whatever is ambiguous is refused.
+// Turns a CSV table into records: each row becomes a JSON object keyed by column name. A title above the header is skipped with a
+// warning, and ambiguous input is rejected.
 
 import type { ProducerRecord } from '../../client/producer/producer-placement.ts'
 import { CsvRows, type Row } from './csv.ts'
@@ -8,17 +8,17 @@ import { type RecordDefaults, withFormats } from '../record-text.ts'
 import { areUnits, checkHeader, checkIsData, isBlank, numericColumns, shown, type TableShape } from './table-layout.ts'
 
 export interface TableFormat extends RecordDefaults {
-  /** Its cells are the keys. */
+  /** The name of the column that holds the record keys. */
   readonly keyColumn: string | undefined
-  /** Undefined: what fits best. */
+  /** If undefined, the delimiter is detected. */
   readonly delimiter: string | undefined
-  /** From 1; absent: it is detected. */
+  /** The header's line number, counted from 1. If absent, the header is detected. */
   readonly headerLine?: number | undefined
-  /** Every row up to this line is data; may be Infinity. Absent: a row that looks like a footer is refused. */
+  /** Every row up to this line, which may be Infinity, is data. If absent, a row that looks like a footer is rejected. */
   readonly lastLine?: number | undefined
 }
 
-/** A warning is about input that was skipped or may be misread; it is printed even with `--quiet`. */
+/** Prints a note about the input. A warning means that input was skipped or may be misread, and is printed even with `--quiet`. */
 export type Remark = (text: string, kind?: 'warning') => void
 
 interface Line {
@@ -32,10 +32,10 @@ interface Column {
 }
 
 const DELIMITERS = ['\t', ';', ',', '|']
-/** No text has it. */
+/** A delimiter that does not occur in text, so that each line is a single cell. */
 const NO_DELIMITER = '\0'
 
-/** The header and the delimiter follow from so many lines. */
+/** The number of lines from which the header and the delimiter are detected. */
 const LINES_LOOKED_AT = 30
 
 /** Excel's `sep=;`. */
@@ -44,7 +44,7 @@ const SEPARATOR_LINE = /^"?sep=(.)"?$/i
 export class TableRecords {
   readonly #format: TableFormat
   readonly #remark: Remark
-  /** The first lines, until it is known how to read them. */
+  /** Buffers the first lines until the delimiter and header are known. Undefined afterwards. */
   #head: Line[] | undefined = []
   #rows = new CsvRows(',')
   #columns: readonly Column[] = []
@@ -59,7 +59,7 @@ export class TableRecords {
     this.#remark = remark
   }
 
-  /** The records that are whole with this line, which counts from 1. Throws Failure. */
+  /** Returns the records that this line (counted from 1) completes. Throws `Failure`. */
   take(text: string, line: number): readonly ProducerRecord[] {
     const { headerLine = 1, lastLine = Infinity } = this.#format
     if (line > lastLine || (line < headerLine && !(line === 1 && SEPARATOR_LINE.test(text)))) return []
@@ -68,7 +68,7 @@ export class TableRecords {
     return this.#head.length < LINES_LOOKED_AT ? [] : this.#begin()
   }
 
-  /** Those that were held back. Throws Failure. */
+  /** Returns any records still buffered at the end of the input. Throws `Failure`. */
   end(): readonly ProducerRecord[] {
     const records = this.#head === undefined ? [] : this.#begin()
     this.#rows.end()
@@ -107,7 +107,7 @@ export class TableRecords {
     let header = headerOf(rows)
     const above = rows.slice(0, header && rows.indexOf(header))
     const isColumn = above.length > 0 && above.every((row) => row.cells.length === 1 && !isBlank(row))
-    // A single column of numbers like 1,50 is no table of two with a title above.
+    // A single column of numbers like 1,50 must not be read as a two-column table with a title.
     const isDecimal = delimiter === ',' && isColumn && header?.cells.every((cell) => /^\d+$/.test(cell))
     // In a single column, a value may end with what looks like a delimiter.
     const isSingle = this.#format.delimiter === undefined && header?.cells.length === 1 && above.every(isBlank)
@@ -180,7 +180,7 @@ export class TableRecords {
     if (this.#key !== undefined && key === '') {
       throw new Failure(`line ${row.line}: the key column ${this.#key.name} is empty`)
     }
-    // Written by hand, since an object would put names that are numbers first.
+    // Build the JSON by hand, because an object would reorder numeric column names to the front.
     const fields = this.#columns.map(
       ({ name, index }) => `${JSON.stringify(name)}:${JSON.stringify(unwrapped(row.cells[index] ?? ''))}`,
     )
@@ -194,14 +194,14 @@ export class TableRecords {
   }
 }
 
-/** `="007"` keeps Excel from taking text for a number. */
+/** Unwraps `="007"`, which stops Excel from reading text as a number. */
 function unwrapped(cell: string): string {
   return /^="([^"]*)"$/.exec(cell)?.[1] ?? cell
 }
 
-// What the first lines say
+// Detecting the delimiter and the header from the first lines
 
-/** Whether the first line names it, as Excel's `sep=;` does, and which it is. */
+/** Returns whether the first line declares the delimiter, as Excel's `sep=;` does, and the delimiter to use. */
 function delimiterOf(
   lines: readonly { readonly text: string }[],
   given: string | undefined,
@@ -212,7 +212,7 @@ function delimiterOf(
   return [false, fits.reduce((best, one) => (one.fit > best.fit ? one : best)).delimiter]
 }
 
-/** How many more lines are of rows with as many cells as most have, where that is more than one, than are not. */
+/** Scores a delimiter: the number of lines in rows of the most common width (above one cell), minus the number of other lines. */
 function fitOf(lines: readonly { readonly text: string }[], delimiter: string): number {
   const rows = new CsvRows(delimiter)
   const counts = new Map<number, number>()
@@ -227,7 +227,7 @@ function fitOf(lines: readonly { readonly text: string }[], delimiter: string): 
       else counts.set(width, (counts.get(width) ?? 0) + lineCount)
     } catch (error) {
       if (!(error instanceof Failure)) throw error
-      // Its quotes make no sense from here on: with this delimiter, or at all.
+      // The quoting is invalid from here on, either with this delimiter or with any.
       others += lines.length - i
       break
     }
@@ -254,7 +254,7 @@ function headerOf(rows: readonly Row[]): Row | undefined {
   return undefined
 }
 
-/** Columns may be called 2026 or 38, but hardly the first one, and none 1,50. */
+/** Whether a supposed header looks like data. A column may be named 2026 or 38, but rarely the first one, and never 1,50. */
 function isData({ cells }: Row): boolean {
   const names = cells.filter((cell) => cell !== '')
   return /^[\d.,+-]+$/.test(names[0] ?? '') || names.some((name) => /^[+-]?\d+[.,]\d+$/.test(name))
@@ -279,7 +279,7 @@ interface Stray {
   readonly cell: string
 }
 
-/** The first cell of a row that stands in none of the columns that have a name. */
+/** Returns the row's first non-empty cell that is in a column without a name. */
 function strayOf({ cells, line }: Row, named: ReadonlySet<number>): Stray | undefined {
   const index = cells.findIndex((cell, i) => cell !== '' && !named.has(i))
   return index < 0 ? undefined : { line, column: index + 1, cell: cells[index]! }

@@ -1,4 +1,4 @@
-// Plans and reassignments as text.
+// Formats balance plans, removals and reassignments as text.
 
 import type {
   BalanceReport,
@@ -38,7 +38,7 @@ export const throttleText = (bytesPerSecond: number | null): string =>
     ? 'reassignments are not throttled'
     : `reassignments are throttled to ${bytesText(bytesPerSecond)}/s per node, until you give --throttle off`
 
-/** `total`: how many there are, with those that are not listed. */
+/** `total` is the number of reassignments, including those not listed in `moves`. */
 export function reassignmentsText(moves: readonly MoveProgress[], total: number): string {
   const rows = moves.map((move) => [
     ...moveCells(move),

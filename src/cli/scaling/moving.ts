@@ -27,13 +27,13 @@ export function withMovingOptions(command: Command): Command {
 
 export const ALL_HELP = 'list every partition, not only the first 20'
 
-/** The most that the HTTP API lists. */
+/** The maximum number of partitions that the HTTP API lists. */
 const LISTED_MAX = 100_000
 
 export const limitOf = ({ all, json }: MovingGiven): number => (all === true || json === true ? LISTED_MAX : 20)
 
 const THROTTLE_CONFIG = 'chronik.reassignment.max.bytes.per.second'
-/** A lower rate is a forgotten unit. */
+/** The minimum rate in bytes per second. A lower one probably means that the user forgot the unit. */
 const THROTTLE_MIN = 1_000
 
 /** Bytes per second; null for `off`. */
@@ -49,10 +49,10 @@ export function parseRate(text: string, flag: string): number | null {
 }
 
 const POLL_MS = 500
-/** Longer than an election, or the restart of a node. */
+/** How long to keep polling while no node responds. It outlasts an election or a node restart. */
 const UNREACHABLE_MS_MAX = 30_000
 
-/** Checks the options before anything is changed. */
+/** Applies the throttle and waits for reassignments. The constructor validates the options before anything is changed. */
 export class Moving {
   readonly #world: AdminWorld
   readonly #client: AdminClient
@@ -69,7 +69,7 @@ export class Moving {
     this.#waitMs = waitSeconds === undefined ? Infinity : positive(waitSeconds, '--wait-seconds') * 1000
   }
 
-  /** Fails if the ACLs would refuse the real run. Nodes of earlier versions do not say. */
+  /** Fails a dry run if the ACLs would refuse the real run. Older nodes do not report `deniedOperations`. */
   checkAuthorized(
     { deniedOperations = [] }: Pick<BalanceReport, 'deniedOperations'>,
     { setsThrottle = this.#throttle !== undefined } = {},
@@ -87,7 +87,7 @@ export class Moving {
     this.#world.say(throttleText(this.#throttle))
   }
 
-  /** Until no matching partition is being reassigned. */
+  /** Waits until no matching partition is being reassigned. */
   async waitForMoves({ topic, partition }: PartitionFilter = {}): Promise<void> {
     this.#client.addFallbacks(await this.#client.status({ once: false }))
     await this.poll(async () => {
@@ -101,7 +101,7 @@ export class Moving {
     })
   }
 
-  /** `check` returns what is left, or undefined at the end. It is repeated after `pauseMs`. */
+  /** Calls `check` every `pauseMs` until it returns undefined. Any text that it returns is shown as progress. */
   async poll(check: () => Promise<string | undefined>, pauseMs = POLL_MS): Promise<void> {
     const { clock, timers } = this.#world.env
     const report = new ProgressReport(this.#world)

@@ -11,7 +11,10 @@ import { RegistryClient } from './registry-client.ts'
 /** The Kafka ports of the nodes whose HTTP ports are the default of `--http`. */
 const DEFAULT_KAFKA_PORTS = [9092, 9093, 9094]
 
-/** Undefined if its address is not known: the default one belongs to a local development cluster, whose ids mean other schemas. */
+/**
+ * Returns undefined if the registry's address is unknown. The default --http is trusted only for a local development cluster, because
+ * another cluster's schema ids would mean other schemas.
+ */
 export async function registryOfCluster(
   world: DataWorld,
   given: AccessOptions & AdminAccess,

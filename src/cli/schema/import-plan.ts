@@ -1,5 +1,5 @@
-// Decides what an import will send, and finds beforehand what the registry would refuse. It parses as the registry does, against a
-// table of what the registry will hold, and asks the registry for what only that knows: ACLs, modes, retired ids and limits.
+// Plans a schema import and predicts what the registry would refuse. It parses schemas as the registry does, against a table of the
+// registry's future contents, and asks the registry about what only it knows: ACLs, modes, retired ids and limits.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { ImportVerdict } from '../../schema-registry/commands/commands.ts'
@@ -14,23 +14,23 @@ import { type RegistryClient, RegistryRefusal, type VersionJson } from './regist
 import { configName, contextPrefixOf, type RegistryContents } from './registry-contents.ts'
 
 export interface Skipped {
-  /** Or the scope of a config. */
+  /** The subject of a skipped version, or the scope of a skipped config. */
   readonly subject: string
-  /** Names the version or the setting. */
+  /** Why the item is skipped. The text includes the name of the version or setting. */
   readonly reason: string
   readonly id?: number
-  /** Its id or its version number stands for another schema here. */
+  /** True if the target registry uses its id or version number for another schema. */
   readonly isConflict?: boolean
 }
 
 export interface PlannedImport {
-  /** Each comes after those that it references. */
+  /** The versions to import, ordered so that each follows the versions that it references. */
   readonly versions: readonly SubjectVersion[]
-  /** Only those that change something. */
+  /** Only the configs that differ from the target's. */
   readonly configs: ReadonlyMap<string, RegistryConfig>
   readonly alreadyPresent: number
   readonly skipped: readonly Skipped[]
-  /** Versions that are here, but soft-deleted on one side only. */
+  /** Messages about versions that exist in both registries but are soft-deleted in only one. */
   readonly notCopied: readonly string[]
 }
 
@@ -46,7 +46,7 @@ export const skippedVersion = (one: Named, why: string): Skipped => ({
   reason: `${versionName(one)}: ${why}`,
 })
 
-/** Why the version cannot follow those that were skipped, given by `versionKey`. */
+/** Returns a reason to skip this version if it references a skipped one. `skipped` holds `versionKey` values. */
 export function skippedReference(
   one: Pick<VersionJson, 'subject' | 'references'>,
   skipped: ReadonlySet<string>,
@@ -114,7 +114,7 @@ export async function planImport(
   return { versions, configs, alreadyPresent, skipped, notCopied }
 }
 
-/** One unsupported setting does not keep the others of its config from being imported. */
+/** Returns the configs that would change the target. An unsupported setting is skipped without affecting the rest of its config. */
 function changedConfigs(
   source: RegistryContents,
   present: RegistryContents,
@@ -130,7 +130,7 @@ function changedConfigs(
         if (name === 'alias' && !isSubject) {
           throw new RegistryError('invalidConfig', 'Only a subject can have an alias.')
         }
-        // `validateFields: false` changes nothing, and keeps the body from being empty where an unknown setting is switched off.
+        // `validateFields: false` has no effect, but keeps the body non-empty if the only setting is an unknown one that is turned off.
         const body = JSON.stringify({ validateFields: false, ...config, [name]: value })
         config = parseConfigBody(body).config
       } catch (error) {
@@ -144,7 +144,10 @@ function changedConfigs(
   return configs
 }
 
-/** Undefined if the cluster is of an older version or feature level. The import then names such refusals as it meets them. */
+/**
+ * Asks the target which items it would refuse. Returns undefined if its version or feature level is too old, and the import then
+ * reports refusals as they occur.
+ */
 async function askRegistry(
   target: RegistryClient,
   scope: string,
@@ -176,7 +179,7 @@ async function askRegistry(
   }
 }
 
-/** What the registry's limits leave for the import. */
+/** Tracks how much of the registry's limits remains for the import. */
 class Budget {
   readonly #limits: ImportVerdict['limits']
   readonly #versionCounts = new Map<string, number>()
@@ -191,7 +194,7 @@ class Budget {
     this.#freeBytes = limits.freeBytes
   }
 
-  /** The limit that the version would exceed; otherwise it is counted. */
+  /** Returns the limit that the version would exceed. Otherwise charges it to the budget and returns undefined. */
   spend(one: SubjectVersion): string | undefined {
     const { subject } = one
     if (Buffer.byteLength(one.schema) > this.#limits.schemaBytes) return exceeds('schema.bytes')
@@ -215,12 +218,12 @@ class Budget {
   }
 }
 
-/** The timestamp and the GUID or fingerprint, which the registry adds. */
+/** The size of the timestamp and the GUID or fingerprint, which the registry adds to each entry. */
 const ASSIGNED_FIELDS_BYTES = 70
 
 const exceeds = (limit: string): string => `it would exceed chronik.schema.registry.${limit}.max`
 
-/** By id, except that every version comes after those that it references. */
+/** Sorts by id, except that every version comes after the versions that it references. */
 function referencesFirst(versions: readonly VersionJson[]): VersionJson[] {
   const unplaced = new Map(versions.map((one) => [versionKey(one), one]))
   const ordered: VersionJson[] = []

@@ -119,7 +119,7 @@ test('an import waits out elections, gives up without progress, and is finished 
   assert.deepEqual(await state(), ['READWRITE', ['a', 'b', 'c']])
 })
 
-test('a refusal that the checks missed stops nothing else, and the modes are as before', async () => {
+test('a refusal that the checks missed does not stop the rest, and the modes are restored', async () => {
   const { api, faults, run, state } = await rig()
   const source = sourceOf({ a: avroRecord('A'), b: avroRecord('B') })
   faults.intercept = ({ method, path }) =>

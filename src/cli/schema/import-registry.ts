@@ -21,8 +21,8 @@ export interface ImportOptions {
   readonly keepImportMode: boolean
   readonly onProgress: (done: number, total: number) => void
   /**
-   * Hears of each version or setting that cannot be imported, and the rest is imported. Without it, any such item fails the import
-   * before it changes anything. `reason` names the item; the subject of the global config is ''.
+   * If set, it is called for each version or setting that cannot be imported, and the rest is imported. If not, any such item fails
+   * the import before anything changes. `reason` names the item. The subject of the global config is ''.
    */
   readonly onSkipped?: ((subject: string, reason: string) => void) | undefined
   /** Runs after the checks, before anything changes. */
@@ -34,7 +34,7 @@ export interface ImportResult {
   readonly imported: number
   readonly alreadyPresent: number
   readonly configs: number
-  /** One line for each version that is here, but soft-deleted on one side only. */
+  /** One message for each version that exists in both registries but is soft-deleted in only one. */
   readonly notCopied: readonly string[]
 }
 
@@ -98,7 +98,7 @@ function refusal({ skipped }: PlannedImport, mode: ImportMode): Failure {
   )
 }
 
-/** What the plan could not foresee, such as a concurrent change, is added to `refused` and stops nothing else. */
+/** Sends the plan. Unforeseen refusals, as after a concurrent change, are added to `refused` and do not stop the rest. */
 async function sendPlan(
   target: RegistryClient,
   { versions, configs }: PlannedImport,
@@ -121,7 +121,7 @@ async function sendPlan(
   }
 }
 
-/** Records may carry a skipped id, and would be decoded with whichever schema got it here. */
+/** Reserves the skipped ids, because records that carry one would otherwise be decoded with whichever new schema got that id. */
 async function reserveSkippedIds(
   target: RegistryClient,
   skipped: readonly Skipped[],
@@ -150,11 +150,11 @@ async function refusalOf(sent: Promise<unknown>): Promise<RegistryRefusal | unde
   }
 }
 
-/** The mode of the registry or of one context, and the one that it returns to. */
+/** Switches the registry or one context to IMPORT mode, and restores its previous mode afterwards. */
 class ImportMode {
   readonly #target: RegistryClient
   readonly #path: string
-  /** Undefined: the context has no mode of its own. */
+  /** The mode before the import. Undefined if the context had no mode of its own. */
   readonly #before: string | undefined
   readonly #inherited: string | undefined
 
@@ -187,7 +187,7 @@ class ImportMode {
       await this.#target.send('PUT', this.#path, { mode: own ?? 'READWRITE' })
       return
     }
-    // A mode of its own would shield the context from the registry's.
+    // Delete the context's mode, which would otherwise override the registry's global mode.
     const error = await refusalOf(this.#target.send('DELETE', this.#path))
     if (error !== undefined && error.status !== 404) throw error
   }
@@ -200,7 +200,7 @@ function intoContext(contents: RegistryContents, prefix: string): RegistryConten
   if (other !== undefined) {
     throw new Failure(`the source has contexts of its own (${other.subject}); import it without --context`)
   }
-  // `:.:name` means the source's default context, which becomes this one.
+  // `:.:name` refers to the source's default context, which becomes the target context.
   const moved = (subject: string): string => subject.replace(/^:\.:/, '')
   const scoped = [...configs].filter(([scope]) => contextPrefixOf(scope) === '')
   const emptyContexts = [...configs.keys()].filter((scope) => contextPrefixOf(scope) !== '')

@@ -1,4 +1,4 @@
-// The schemas that the registry will hold after an import: those that it has, and each planned version in its canonical form.
+// The schemas that the registry will hold after an import: its existing ones, plus each planned version in canonical form.
 
 import type { Timers } from '../../env/env.ts'
 import { sleepFor } from '../../env/retry.ts'
@@ -19,11 +19,11 @@ import { exceededSchemaLimit } from '../../schemas/worker.ts'
 import type { VersionJson } from './registry-client.ts'
 
 export type ImportOutlook =
-  /** `version` is what to send, the version that is here, or the one that is in the way. */
+  /** `version` is the version to send (missing), the existing one (present), or the conflicting one (conflict). */
   | { readonly kind: 'missing' | 'present' | 'conflict'; readonly version: SubjectVersion }
   | { readonly kind: 'refused'; readonly problem: string }
 
-/** A link parses in the process that also copies records. */
+/** Yield to the event loop after this many parses, because a link parses in the process that also copies records. */
 const PARSES_PER_TURN = 10
 
 export class ImportTable {
@@ -39,7 +39,7 @@ export class ImportTable {
     }
   }
 
-  /** Call it for a version after those that it references. */
+  /** Classifies a version, and adds it to the table if it is missing. Call it after the versions that it references. */
   async place(given: VersionJson): Promise<ImportOutlook> {
     try {
       return await this.#place(this.#checked(given))
@@ -60,7 +60,7 @@ export class ImportTable {
     let version = { ...one, schema: text }
     if (owner !== undefined) {
       if (!(await this.#isSameSchema(version, owner))) return { kind: 'conflict', version: owner }
-      // An id has one text.
+      // An id must map to a single text, so use the text that the id already has.
       version = { ...one, schema: owner.schema, references: owner.references }
       if (!isSameContent(version, owner)) return { kind: 'conflict', version: owner }
     }
@@ -87,7 +87,7 @@ export class ImportTable {
     return { subject, version, id, guid, schemaType, schema, references, metadata, ruleSet, deleted, ts: 0 }
   }
 
-  /** Registries, and versions of this one, format the same schema differently. */
+  /** Compares normalized forms, because registries, and versions of Chronik, format the same schema differently. */
   async #isSameSchema(a: SubjectVersion, b: SubjectVersion): Promise<boolean> {
     if (isSameSchema(a, b)) return true
     const hasSameReferences = isSameJson(sortedByName(a.references), sortedByName(b.references))
@@ -97,7 +97,7 @@ export class ImportTable {
     return (await comparable(a)) === (await comparable(b))
   }
 
-  /** Throws RegistryError. */
+  /** Runs `work` on the version's schema and its references. Throws RegistryError. */
   async #run<T>(one: SubjectVersion, work: (format: SchemaFormat<unknown>, source: SchemaSource) => T): Promise<T> {
     if (++this.#parses % PARSES_PER_TURN === 0) await sleepFor(this.#timers, 0)
     const format = this.#formats.get(one.schemaType) ?? (await loadSchemaFormat(one.schemaType))

@@ -1,4 +1,4 @@
-// What `consume --decode` and `produce --schema` need of the registry: schemas with their references, and the thread that runs codecs.
+// The registry access for `consume --decode` and `produce --schema`: fetches schemas with their references, and owns the codec thread.
 
 import { usage } from '../../base/failure.ts'
 import { NodeWorkers } from '../../env/node/node-workers.ts'
@@ -20,7 +20,7 @@ export interface SubjectSchema extends SchemaSource {
 }
 
 export class RecordSchemas {
-  /** The caller closes it. */
+  /** The caller must close the codecs. */
   readonly codecs: RecordCodecs
   readonly #registry: RegistryClient
 
@@ -44,7 +44,7 @@ export class RecordSchemas {
     return new RecordSchemas(registry, codecs)
   }
 
-  /** The schema, or why there is none. Fails if the registry is unavailable or denies access. */
+  /** Returns the schema, or a message saying why there is none. Throws if the registry is unavailable or denies access. */
   async byId(schemaId: FramedSchemaId, subject: string): Promise<SchemaSource | string> {
     const found = await this.#registry.find<SchemaJson>(
       'id' in schemaId
@@ -56,7 +56,7 @@ export class RecordSchemas {
     return this.#withReferences(found, hasReferences ? await this.#scopeOf(schemaId, subject) : subject)
   }
 
-  /** A subject in the schema's context, to which its references are relative. */
+  /** Returns a subject in the schema's own context, because the schema's references are relative to that context. */
   async #scopeOf(schemaId: FramedSchemaId, subject: string): Promise<string> {
     if ('id' in schemaId) {
       const query = `subject=${subjectSegment(subject)}&deleted=true&limit=1`

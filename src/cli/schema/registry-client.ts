@@ -22,7 +22,7 @@ export interface ReferenceJson {
 }
 
 export interface SchemaJson {
-  /** Absent: Avro. */
+  /** Defaults to Avro. */
   readonly schemaType?: SchemaType
   readonly schema: string
   readonly references?: readonly ReferenceJson[]
@@ -51,7 +51,7 @@ export class RegistryRefusal extends Failure {
   }
 }
 
-/** A response that is not of Confluent's API. */
+/** Thrown for a response that does not follow Confluent's schema registry API. */
 export class NotARegistry extends Failure {}
 
 /** How to reach a registry of another cluster or vendor. */
@@ -64,20 +64,20 @@ export interface ForeignRegistry {
 
 interface Endpoint extends HttpTarget {
   readonly basePath: string
-  /** What to do about a missing registry, and about missing credentials. */
+  /** Advice for error messages about a wrong address, missing credentials or an untrusted certificate. */
   readonly hints: { readonly address: string; readonly login: string; readonly truststore?: string }
 }
 
 const FOREIGN_TIMEOUT_MS = 60_000
 /** Longer than the registry may take to check a schema. */
 const CHANGE_TIMEOUT_MS_MIN = 30_000
-/** How long one request is repeated while the registry has no leader, or does not answer any more. */
+/** How long a request is retried while the registry has no leader or has stopped responding. */
 const PATIENCE_MS = 60_000
 /** Confluent's codes for a store that failed or timed out, and for an unreachable or unknown leader. */
 const PASSING_CODES: readonly number[] = [50001, 50002, 50003, 50004]
-/** Also from a proxy before the registry. */
+/** HTTP statuses of transient failures, which may also come from a proxy in front of the registry. */
 const PASSING_STATUSES: readonly number[] = [429, 502, 503, 504]
-/** The registry changed nothing: it has no leader, is busy, or is starting. */
+/** Error codes that guarantee that nothing changed: the registry has no leader, is busy, or is starting. */
 const UNCHANGED_CODES: readonly number[] = [50004, 50301, 503, 429]
 
 const isPassing = (error: NetError | RegistryRefusal): boolean =>
@@ -87,16 +87,16 @@ const isPassing = (error: NetError | RegistryRefusal): boolean =>
 const changedNothing = (error: NetError | RegistryRefusal): boolean =>
   error instanceof NetError ? error.code === 'ECONNREFUSED' : UNCHANGED_CODES.includes(error.errorCode)
 
-/** A subject as one segment of a path. */
+/** Encodes a subject as one URL path segment. */
 export const subjectSegment = (subject: string): string => encodeURIComponent(subject)
 
 export class RegistryClient {
   readonly #callHttp: AdminWorld['callHttp']
   readonly #env: ClientEnv
   readonly #endpoint: Endpoint
-  /** The one that answered last comes first. */
+  /** The addresses to try, starting with the one that responded last. */
   #addresses: readonly Address[]
-  /** Until then, a refused connection means a wrong address rather than a restart. */
+  /** True once the registry has responded. Until then, a refused connection means a wrong address rather than a restart. */
   #hasAnswered = false
 
   private constructor({ callHttp, env }: AdminWorld, endpoint: Endpoint) {
@@ -113,7 +113,7 @@ export class RegistryClient {
     return new RegistryClient(world, { ...target, basePath: '/schema-registry', hints })
   }
 
-  /** It never receives this cluster's credentials. */
+  /** A client for another cluster's or vendor's registry. It never sends this cluster's credentials. */
   static async foreign(world: AdminWorld, given: ForeignRegistry): Promise<RegistryClient> {
     const url = URL.parse(given.from)
     if (url === null || !['http:', 'https:'].includes(url.protocol)) {
@@ -172,12 +172,12 @@ export class RegistryClient {
     return this.#env.timers
   }
 
-  /** Fails with RegistryRefusal, or with Failure if no registry answers. So do the other methods. */
+  /** Like all request methods, throws RegistryRefusal for an error response, or `Failure` if no registry responds. */
   get<T>(path: string): Promise<T> {
     return this.send<T>('GET', path)
   }
 
-  /** Undefined where the registry answers 404. */
+  /** Like `get`, but returns undefined for HTTP 404. */
   async find<T>(path: string): Promise<T | undefined> {
     try {
       return await this.get<T>(path)
@@ -191,7 +191,7 @@ export class RegistryClient {
     return this.get(`/subjects/${subjectSegment(subject)}/versions/${version}${query}`)
   }
 
-  /** Tries the next node where one is unavailable, and waits out an election. A deletion of unknown outcome is not sent again. */
+  /** Fails over to the next node, and retries during an election. A deletion whose outcome is unknown is not retried. */
   async send<T>(method: HttpCall['method'], path: string, body?: unknown): Promise<T> {
     const { entry, hints } = this.#endpoint
     const delay = { firstMs: 100, maxMs: 2000, jitter: narrowJitter(this.#env.random) }
@@ -208,7 +208,7 @@ export class RegistryClient {
           const hint = entry.tls === undefined ? '' : encryptionHint(error.message, hints.truststore)
           problems.push(`${hostPort(address)}: ${error.message}${hint}`)
           mayPass ||= isPassing(error) || (error instanceof NetError && this.#hasAnswered)
-          // Deleting a mode twice does no harm, but "latest" is another version the second time.
+          // Deleting a mode is idempotent, but a repeated deletion of "latest" would delete another version.
           if (method === 'DELETE' && !path.startsWith('/mode') && !changedNothing(error)) {
             throw new Failure(`${problems.join('; ')}; the deletion may or may not have happened`)
           }

@@ -1,4 +1,4 @@
-// Reads everything that a registry holds, through requests that Confluent's registry, Karapace, Redpanda and Chronik all answer.
+// Reads a registry's entire contents, using only requests that Confluent's registry, Karapace, Redpanda and Chronik all support.
 
 import { Failure } from '../../base/failure.ts'
 import {
@@ -10,17 +10,17 @@ import {
 } from './registry-client.ts'
 
 export interface RegistryContents {
-  /** Soft-deleted ones too. */
+  /** All versions, including soft-deleted ones. */
   readonly versions: readonly VersionJson[]
-  /** By subject or by `:.context:`; the global config is under ''. */
+  /** Keyed by subject or by `:.context:`. The global config has the key ''. */
   readonly configs: ReadonlyMap<string, object>
-  /** What the registry listed but did not return. Each reason names its item. */
+  /** Items that the registry listed but did not return. Each reason names its item. */
   readonly unreadable: readonly { readonly subject: string; readonly reason: string }[]
 }
 
 const SUBJECTS_AT_ONCE = 8
 
-/** `:.eu:` of `:.eu:orders`; '' in the default context. */
+/** Returns `:.eu:` for `:.eu:orders`, and '' for a subject in the default context. */
 export const contextPrefixOf = (subject: string): string => /^:\.[^:]+:/.exec(subject)?.[0] ?? ''
 
 export const configPath = (scope: string): string => (scope === '' ? '/config' : `/config/${subjectSegment(scope)}`)
@@ -44,7 +44,7 @@ export async function readContents(registry: RegistryClient): Promise<RegistryCo
   return { versions, configs, unreadable }
 }
 
-/** A context may have a config and no subjects. Registries without contexts refuse the request. */
+/** Lists the contexts, since one may have a config but no subjects. Returns none if the registry does not support contexts. */
 async function contextsOf(registry: RegistryClient): Promise<string[]> {
   try {
     const contexts = await registry.get<unknown>('/contexts')
@@ -81,7 +81,7 @@ class ContentsReader {
     }
     const path = `/subjects/${subjectSegment(subject)}/versions`
     const what = `the versions of ${subject}`
-    // Older registries do not mark a version as deleted.
+    // Compare the lists with and without deleted versions, because older registries do not mark a version as deleted.
     const all = await this.#read<number[]>(subject, what, `${path}?deleted=true`)
     if (all === undefined) return
     const live = new Set(await this.#registry.find<number[]>(path))
@@ -96,7 +96,10 @@ class ContentsReader {
     }
   }
 
-  /** A version may be deleted permanently while it is read. Some registries list soft-deleted versions that they do not return. */
+  /**
+   * Reports a version that was not found, unless it has since been permanently deleted. Some registries list soft-deleted versions
+   * that they do not return.
+   */
   async #noteIfStillListed(subject: string, version: number, path: string): Promise<void> {
     const name = `${subject} version ${version}`
     if (this.unreadable.some(({ reason }) => reason.startsWith(`${name}:`))) return
@@ -105,7 +108,7 @@ class ContentsReader {
     this.unreadable.push({ subject, reason: `${name}: it is listed, but not found` })
   }
 
-  /** Undefined if the registry does not have it, or not any more, or refuses it. */
+  /** Returns undefined if the item does not exist, or if the registry refuses the request, which is recorded in `unreadable`. */
   async #read<T>(subject: string, what: string, path: string): Promise<T | undefined> {
     try {
       return await this.#registry.find<T>(path)

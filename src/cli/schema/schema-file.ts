@@ -1,4 +1,4 @@
-// A schema as `chronik schema register` and `check` take it: a file or standard input, its type and its references.
+// Reads the schema for `chronik schema register` and `check` from a file or standard input, with its type and references.
 
 import { type Command, Option } from 'commander'
 import { Failure, usage } from '../../base/failure.ts'
@@ -61,7 +61,7 @@ async function readAll(input: DataWorld['input']): Promise<Uint8Array> {
   return Buffer.concat(chunks)
 }
 
-/** An Avro record is also a valid JSON Schema that accepts everything, so an unclear file is refused. */
+/** Guesses the schema's format. An unclear file is rejected, because an Avro record is also a JSON Schema that accepts everything. */
 function typeOf(file: string, text: string): SchemaType {
   if (/\.avsc$/i.test(file)) return 'AVRO'
   if (/\.proto$/i.test(file) || /^\s*(syntax|edition)\s*=/m.test(text)) return 'PROTOBUF'

@@ -1,5 +1,5 @@
-// The files of one more node for a cluster that `chronik secure init` has set up. Ports, paths and secrets are those of the nodes that
-// the directory has.
+// Creates the files of an additional node for a cluster set up by `chronik secure init`. Ports, paths and secrets are copied from the
+// existing nodes in the directory.
 
 import { Failure, usage } from '../../base/failure.ts'
 import { type Address, parseAddress } from '../../base/given-values.ts'
@@ -15,9 +15,9 @@ import { ADMIN, CONFIG_FILE, FIRST_USER_FILE, nodeFiles, raftLines, SECRET_FILE,
 import type { SecureDirectory } from './secure-directory.ts'
 
 export interface AddedNode {
-  /** Of its directory, `node-N`. The cluster assigns the node id. */
+  /** The N in the name of its directory, `node-N`. It is not the node id, which the cluster assigns. */
   readonly number: number
-  /** Where its directory is to be installed; undefined: it runs where it is. */
+  /** Where the node's directory will be installed. Undefined if the node runs from where it was created. */
   readonly target: string | undefined
   /** The standalone node whose files got a Raft listener and a cluster secret. */
   readonly changed: number | undefined
@@ -27,14 +27,14 @@ interface ExistingNode {
   readonly number: number
   readonly kafka: Address
   readonly http: Address
-  /** Undefined: it is standalone. */
+  /** Undefined for a standalone node. */
   readonly raft: Address | undefined
   readonly directory: string
   readonly dataDir: string
   readonly minInSync: string | undefined
 }
 
-/** `raftPort`: undefined for that of the other nodes. Fails with Failure. */
+/** If `raftPort` is undefined, the node uses the same Raft port as the others. Throws `Failure`. */
 export async function addNode(
   directory: SecureDirectory,
   given: { readonly hosts: readonly string[]; readonly days: number; readonly raftPort: number | undefined },
@@ -84,7 +84,7 @@ async function addRaftListener(directory: SecureDirectory, node: ExistingNode, p
     await writePrivateFile(`${path}/${SECRET_FILE}`, `${randomText()}\n`)
   }
   const lines = raftLines({ host: node.kafka.host, port }, node.directory)
-  // Before the existing text, which may end in a TOML table.
+  // Prepend the lines, because the existing text may end inside a TOML table.
   const config = await required(directory, node.number, CONFIG_FILE)
   await writePrivateFile(`${path}/${CONFIG_FILE}`, `${lines.join('\n')}\n${config}`)
 }

@@ -1,23 +1,23 @@
-// The files with which a client gets into a cluster: one for Java's clients and tools, and one for those with librdkafka, since neither
-// takes the names of the other. Our own commands take both.
+// Generates client config files for a cluster: one for Java clients and tools, and one for librdkafka, because their property names
+// differ. Chronik's commands read both.
 
 import { HTTP_PROPERTY } from '../connect/command-config.ts'
 import type { SecurityProtocol } from '../../security/security-protocol.ts'
 
 export interface ClientAccess {
-  /** `host:port`, or several with commas; absent: who uses the files says it. */
+  /** Comma-separated `host:port` addresses. If absent, the user of the files must supply them. */
   readonly bootstrap?: string
-  /** Where the nodes answer HTTP, for our own commands. */
+  /** The nodes' HTTP addresses, for Chronik's own commands. */
   readonly http?: string
   readonly protocol: SecurityProtocol
-  /** A file with the certificates to trust; undefined: those of the well-known authorities. */
+  /** The path of the truststore. Undefined means that the well-known public CAs are trusted. */
   readonly authorities: string | undefined
   readonly login?: { readonly user: string; readonly password: string }
   /** A file with the client's certificate and its key. */
   readonly certificate?: string
 }
 
-/** What one file is called, and what it holds. */
+/** A file's name and content. */
 export interface NamedFile {
   readonly name: string
   readonly text: string
@@ -84,10 +84,10 @@ function forLibrdkafka(name: string, access: ClientAccess): string {
   ].join('\n')
 }
 
-/** In the configuration of a login module. */
+/** Quotes a value for a JAAS configuration. */
 const quoted = (text: string): string => `"${text.replaceAll(/["\\]/g, '\\$&')}"`
 
-/** Java reads its files as Latin-1, with a backslash before what has a meaning. */
+/** Escapes a value for a Java properties file, which is Latin-1 with backslash escapes. */
 const escaped = (text: string): string =>
   text
     .replaceAll('\\', '\\\\')

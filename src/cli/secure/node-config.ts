@@ -8,12 +8,12 @@ import type { NamedFile } from './client-files.ts'
 import { NODE_FILE } from './secure-directory.ts'
 
 export interface SecuredNode {
-  /** Absent: the cluster assigns it. */
+  /** If absent, the cluster assigns the id. */
   readonly nodeId?: number
-  /** Where clients reach it. */
+  /** The address at which Kafka clients reach the node. */
   readonly kafka: Address
   readonly http: Address
-  /** The founders, if the node is one. A single founder is standalone. */
+  /** The founding nodes, if this node is one of them. A single founder runs standalone. */
   readonly peers?: readonly ClusterPeer[]
   /** If the node joins a running cluster: its own Raft address, those of the members, and their `min.insync.replicas`. */
   readonly joins?: {
@@ -21,16 +21,16 @@ export interface SecuredNode {
     readonly members: readonly Address[]
     readonly minInSync: string | undefined
   }
-  /** Where its files are when it runs. */
+  /** The directory in which the node's files are installed when it runs. */
   readonly directory: string
   readonly dataDir: string
 }
 
-/** What all nodes of a cluster share. */
+/** The secrets that all nodes of a cluster share. */
 export interface SharedSecrets {
   readonly secret: string
   readonly adminPassword: string
-  /** Gets the administrator in while the nodes know no users, as after a loss of most of them. */
+  /** Gives the administrator access while the nodes know no users, as after the loss of a majority of nodes. */
   readonly httpToken: string
 }
 
@@ -40,7 +40,7 @@ export const FIRST_USER_FILE = 'first-user'
 export const SECRET_FILE = 'secret'
 export const TOKEN_FILE = 'http-token'
 
-/** What lies beside a node's certificate. */
+/** Returns the config and secret files that go next to a node's certificate. */
 export function nodeFiles(node: SecuredNode, shared: SharedSecrets): readonly NamedFile[] {
   return [
     { name: CONFIG_FILE, text: configText(node) },
@@ -50,7 +50,7 @@ export function nodeFiles(node: SecuredNode, shared: SharedSecrets): readonly Na
   ]
 }
 
-/** A machine may resolve its own name to a loopback address, where no other machine reaches it. */
+/** A node with a host name binds 0.0.0.0, because a machine may resolve its own name to a loopback address. */
 const isHostName = (host: string): boolean => !isLoopback(host) && !/^[\d.]+$|:/.test(host)
 const bound = ({ port }: Address): Address => ({ host: '0.0.0.0', port })
 
@@ -59,7 +59,7 @@ const secretLines = (directory: string): string[] => [
   'chronik.cluster.encryption = "required"',
 ]
 
-/** For a node that `peers` does not list. */
+/** The config lines for Raft and the cluster secret, for a node that is not listed in `peers`. */
 export function raftLines(raft: Address, directory: string): string[] {
   const listens = isHostName(raft.host)
     ? [`raft = "${hostPort(bound(raft))}"`, `advertised.raft = "${hostPort(raft)}"`]

@@ -1,5 +1,5 @@
-// A directory with what a secured cluster needs. `authority.pem` and its key sign certificates. `node-N` is what node N takes along. Beside
-// these lie the files with which clients get in.
+// The directory of `chronik secure`. `authority.pem` and its key are the CA, `node-N` holds the files to install on node N, and the
+// client config files are at the top level.
 
 import { CertificateAuthority, type Issued, issuedTo } from '../../env/node/certificate-authority.ts'
 import { NodeDisk } from '../../env/node/node-disk.ts'
@@ -9,7 +9,7 @@ import { Failure } from '../../base/failure.ts'
 import { type ClientAccess, clientFiles, type NamedFile } from './client-files.ts'
 
 const AUTHORITY_DAYS = 3_650
-/** Under which every node is reached from its own machine. */
+/** Added to every node certificate, so that a node can be reached from its own machine. */
 const OWN_HOSTS = ['localhost', '127.0.0.1']
 const NODE = /^node-(\d+)$/
 
@@ -24,13 +24,13 @@ export class SecureDirectory {
     this.#authority = authority
   }
 
-  /** With the authority that is there, or a new one. */
+  /** Opens the directory, and creates it and its CA if they do not exist. */
   static async open(path: string): Promise<SecureDirectory> {
     await new NodeDisk().makeDirectory(path)
     return new SecureDirectory(path, await authorityIn(path))
   }
 
-  /** Fails with Failure where there is none. */
+  /** Opens the directory. Throws `Failure` if it has no CA. */
   static async existing(path: string): Promise<SecureDirectory> {
     if ((await readPrivateFile(`${path}/authority.key`)) !== undefined) return this.open(path)
     throw new Failure(`${path} has no CA; "chronik secure init --dir ${shellWord(path)}" creates one`)
@@ -54,7 +54,7 @@ export class SecureDirectory {
       .toSorted()
   }
 
-  /** Makes the directory of a node, with its certificate, and `files` beside it. */
+  /** Creates a node's directory, with its certificate and `files`. */
   async addNode(
     id: number,
     options: { readonly hosts: readonly string[]; readonly days: number },
@@ -73,7 +73,7 @@ export class SecureDirectory {
     }
   }
 
-  /** Undefined where there is none. */
+  /** Returns undefined if the file does not exist. */
   readNodeFile(id: number, name: string): Promise<string | undefined> {
     return readPrivateFile(`${this.nodePath(id)}/${name}`)
   }
@@ -82,12 +82,12 @@ export class SecureDirectory {
     return `${this.path}/node-${id}`
   }
 
-  /** Where clients find whom to trust. */
+  /** The path of the CA certificate, which is the clients' truststore. */
   get authorityPath(): string {
     return `${this.path}/${NODE_FILE.authority}`
   }
 
-  /** Makes a certificate for a client; its path. */
+  /** Issues a client certificate and returns its path. */
   async addClient(name: string, days: number): Promise<string> {
     const path = `${this.path}/${name}.pem`
     await writePrivateFile(path, bundle(this.#authority.issue(name, { hosts: [], days })))
@@ -100,7 +100,7 @@ export class SecureDirectory {
     }
   }
 
-  /** Makes all certificates anew that this authority signed, for the same names and hosts; whose they are. */
+  /** Reissues every certificate that this CA signed, for the same names and hosts. Returns the names of their owners. */
   async renew(days: number): Promise<readonly string[]> {
     const [nodes, clients] = [await this.nodes(), await this.clients()]
     const all = [
@@ -110,7 +110,7 @@ export class SecureDirectory {
     const renewed: string[] = []
     for (const [owner = '', path = ''] of all) {
       const before = (await readPrivateFile(path)) ?? ''
-      // What others made, or signed, is theirs to renew.
+      // Skip certificates that another CA signed.
       if (!this.#authority.hasSigned(before)) continue
       const { name, hosts } = issuedTo(before)
       await writePrivateFile(path, bundle(this.#authority.issue(name, { hosts, days })))

@@ -11,7 +11,7 @@ export const shardDirectory = (dataDir: string, index: number): string =>
 export interface StoredShards {
   /** The shards that may hold replicas, by index, with their node ids where known. Removed nodes are left out, except shard 0. */
   readonly nodeIds: ReadonlyMap<number, number | undefined>
-  /** Of shard 0. */
+  /** The member file of shard 0, if it has one. */
   readonly file: MemberFile | undefined
 }
 
@@ -34,14 +34,14 @@ export async function readStoredShards(disk: Disk, dataDir: string): Promise<Sto
         `${path} belongs to another cluster than ${dataDir}; mount the right directory, or move this one away`,
       )
     }
-    // A node that was down during its removal does not know of it.
+    // Also check shard 0's list, because a node that was down during its removal does not know of it.
     const removed = [...own.list.removed, ...(file?.list.removed ?? [])]
     if (own.nodeId !== null && !removed.includes(own.nodeId)) nodeIds.set(index, own.nodeId)
   }
   return { nodeIds, file }
 }
 
-/** The fewest shards that leave no stored one out. */
+/** The smallest shard count that includes every stored shard. */
 export const shardsNeeded = ({ nodeIds }: StoredShards): number => Math.max(0, ...nodeIds.keys()) + 1
 
 /** Fails with Failure if `count` shards would leave data offline. */

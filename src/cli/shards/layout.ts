@@ -1,4 +1,4 @@
-// How many shards a machine runs, and the options of each. The options that were given are shard 0's; the others follow from them.
+// Decides how many shards a machine runs, and derives each shard's options. The given options are those of shard 0.
 
 import { usage } from '../../base/failure.ts'
 import type { Address } from '../../base/given-values.ts'
@@ -14,15 +14,15 @@ import { shardDirectory, type StoredShards } from './directories.ts'
 /** Shards are nodes of a cluster, even on a single machine. */
 export type MachineOptions = NodeOptions & { readonly cluster: ClusterOptions }
 
-/** The default memory budgets of a node, and its heap. */
+/** The memory that one shard needs: a node's default memory budgets plus its heap. */
 const SHARD_MEMORY_BYTES = 768 * 2 ** 20
-/** As between the default ports, 9092 and 9192. */
+/** The distance from the Kafka port to the Raft port, as between the defaults 9092 and 9192. */
 const RAFT_PORT_OFFSET = 100
 const STANDALONE_HOST = '127.0.0.1'
 const PORT_MAX = 65_535
 const REGISTRY_ADDRESS = 'chronik.schema.registry.address'
 
-/** One per whole core, if memory allows. The node limit must leave room for three machines or all founders, and for a replacement. */
+/** One shard per whole core, if memory allows. The cluster's node limit must fit three machines or all founders, plus a replacement. */
 export function autoShardCount({ cores, memoryBytes }: Resources, founders: number): number {
   const share = MEMBERS_MAX / (Math.max(3, founders) + 1)
   return Math.max(1, Math.floor(Math.min(cores, memoryBytes / SHARD_MEMORY_BYTES, share)))
@@ -63,7 +63,7 @@ function otherMachines({ nodeId, cluster }: MachineOptions): Address[] {
 
 function checkStandalone({ file, nodeIds }: StoredShards, dataDir: string): void {
   const local = new Set(nodeIds.values())
-  // A shard of this machine may have been admitted without having recorded it.
+  // Ignore unknown members on loopback, because a local shard may have been admitted before it recorded its id.
   const remote = file?.list.members.find(
     ({ nodeId, host }) => !local.has(nodeId) && (host !== STANDALONE_HOST || file.peers.length > 1),
   )
@@ -74,7 +74,7 @@ function checkStandalone({ file, nodeIds }: StoredShards, dataDir: string): void
   )
 }
 
-/** Of a shard other than shard 0. It joins the cluster, and has no HTTP port. */
+/** Derives the options of a shard other than shard 0. Such a shard joins the cluster and has no HTTP port. */
 export function shardOptions(
   first: MachineOptions,
   { index, nodeId, machine }: { readonly index: number; readonly nodeId: number | undefined; readonly machine: string },
@@ -84,7 +84,7 @@ export function shardOptions(
   const { [REGISTRY_ADDRESS]: _, ...config } = first.config
   const own = raftAddressOf(first.nodeId, first.cluster)
   const others = otherMachines(first)
-  // After a lost disk, shard 0 does not know which directories were replaced before.
+  // After a lost disk, try other machines first, because shard 0 does not know which directories were replaced earlier.
   const seeds = cluster.lostDirectory === undefined ? [own, ...others] : [...others, own]
   return {
     ...first,

@@ -1,5 +1,5 @@
-// The controlled shutdown of a machine. Its shards take one turn in the cluster's stop order, and none hands over its leaderships before
-// the cluster can do without all of them.
+// The controlled shutdown of a machine. Its shards share one turn in the cluster's stop order, and none transfers its leadership
+// until the cluster can do without all of them.
 
 import { machineTurn } from '../../peers/stop-order.ts'
 import { StopStage } from '../../server/shard.ts'
@@ -21,7 +21,7 @@ export class MachineShutdown {
     this.#onWaiting = onWaiting
   }
 
-  /** After every change, with the shards that are up. */
+  /** Advances the shutdown. Call it after every status change, with the shards that are up. */
   advance(shards: readonly ShardProcess[]): void {
     const waiting = shards.filter(({ status }) => status.stopStage !== StopStage.DONE)
     if (waiting.length === 0) return this.#done.resolve()

@@ -1,4 +1,4 @@
-// What a supervisor and its shards tell each other. Both sides send their whole state, so no message depends on an earlier one.
+// The messages between a supervisor and its shards. Both sides send their full state, so no message depends on an earlier one.
 
 import type { Readiness } from '../../admin/cluster-admin.ts'
 import type { ShardHealth, ShardPage } from '../../admin/metrics/shard-metrics.ts'
@@ -11,10 +11,10 @@ import type { NodeOptions } from '../options/start.ts'
 export interface ShardSpec {
   readonly index: number
   readonly count: number
-  /** With the secrets, which therefore appear in no command line. */
+  /** Includes the secrets, so that they do not appear on any command line. */
   readonly options: NodeOptions
   readonly container: Container | undefined
-  /** Of the supervisor. A shard that restarts after an installation may be of another version. */
+  /** The supervisor's version. A shard that restarts after an upgrade was installed may have another version. */
   readonly version: string
 }
 
@@ -35,7 +35,7 @@ export interface ShardStatus {
   /** Absent until the node has started. */
   readonly serving?: Serving | undefined
   readonly isRemoved?: boolean
-  /** Its directory must not be served (law R6), and so neither must those of the other shards. */
+  /** True if the shard's directory belongs to the wrong cluster. It must not be served (law R6), nor may the other shards' directories. */
   readonly isWrongCluster?: boolean
   readonly stopTurn?: number
   readonly stopStage?: StopStage
@@ -46,7 +46,7 @@ export interface ShardStatus {
 
 export type ToShard =
   | { readonly kind: 'start'; readonly spec: ShardSpec }
-  /** Only to shard 0, which serves HTTP. */
+  /** Sent only to shard 0, which serves HTTP. */
   | { readonly kind: 'machine'; readonly health: readonly ShardHealth[]; readonly others: Readinesses }
   /** `turn` is undefined until every shard has reported its own. */
   | { readonly kind: 'leave'; readonly turn: number | undefined; readonly stageOfOthers: StopStage }
@@ -55,7 +55,7 @@ export type ToShard =
   | { readonly kind: 'metricsOfOthers'; readonly pages: readonly ShardPage[] }
 
 export type FromShard =
-  /** On every change, and every second. */
+  /** Sent on every change, and every second as a heartbeat. */
   | { readonly kind: 'status'; readonly status: ShardStatus }
   | { readonly kind: 'collectMetrics' }
   | { readonly kind: 'metrics'; readonly page: ShardPage }

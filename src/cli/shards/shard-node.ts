@@ -22,7 +22,7 @@ import { COLLECT_MS_MAX } from './metrics-relay.ts'
 
 const POLL_MS = 250
 const HEARTBEAT_MS = 1_000
-/** A terminal and systemd signal all processes at once. The supervisor's order follows within this time. */
+/** How long a signalled shard waits for the supervisor's order, because a terminal or systemd signals all processes at once. */
 const SIGNAL_GRACE_MS = 2_000
 
 type Link = Pick<ParentLink<FromShard, ToShard>, 'send' | 'exit'>
@@ -53,7 +53,7 @@ export class ShardNode implements ShardContext {
     this.#link = link
   }
 
-  /** Undefined: the node could not start; that is reported, and the process exits. */
+  /** Returns undefined if the node could not start. The failure is then reported to the supervisor and the process exits. */
   async start(): Promise<Chronik | undefined> {
     const { options, container, version } = this.#spec
     this.#poll()
@@ -98,7 +98,7 @@ export class ShardNode implements ShardContext {
     }
   }
 
-  /** A shard that was signalled alone stops, and its supervisor restarts it. */
+  /** If only this shard was signalled, it stops after a grace period, and its supervisor restarts it. */
   onSignal(): void {
     this.#env.timers.after(SIGNAL_GRACE_MS, () => {
       if (!this.#isLeaving) this.receive({ kind: 'stop' })

@@ -24,10 +24,10 @@ export interface ShardEvents {
 }
 
 const BACKOFF = { firstMs: 100, maxMs: 10_000 }
-/** Time is counted in the supervisor's ticks of a second, so a pause of the whole machine is not held against a shard. */
+/** Counted in the supervisor's one-second ticks, so that a pause of the whole machine does not make a shard look unresponsive. */
 const UNRESPONSIVE_TICKS = 5
 const HUNG_TICKS = 60
-/** After serving for so long, a shard starts over with the shortest back-off. */
+/** After a shard has served for this many ticks, its restart backoff is reset. */
 const STABLE_TICKS = 30
 
 export class ShardProcess {
@@ -60,7 +60,7 @@ export class ShardProcess {
     this.#log = world.env.log.child({ shard: shard.index })
   }
 
-  /** Undefined: it has yet to join. */
+  /** Undefined until the shard has joined the cluster. */
   get nodeId(): number | undefined {
     return this.#nodeId
   }
@@ -69,12 +69,12 @@ export class ShardProcess {
     return this.#status
   }
 
-  /** Of the running process; undefined: there is none. */
+  /** The spec of the running process. Undefined if no process is running. */
   get spec(): ShardSpec | undefined {
     return this.#process && this.#spec
   }
 
-  /** Why its last process could not start, or ended with an error while it was stopped. */
+  /** Why the shard's last process failed to start, or exited with an error while stopping. */
   get failure(): ShardStatus['failure'] {
     return this.#failure
   }
@@ -117,7 +117,7 @@ export class ShardProcess {
     this.#process?.send(message)
   }
 
-  /** Stops it cleanly if it serves, and otherwise kills it. */
+  /** Stops the shard for good: cleanly if it is serving, and otherwise by killing it. */
   retire(): void {
     if (this.#isRetired) return
     this.#isRetired = true
@@ -139,7 +139,7 @@ export class ShardProcess {
     this.#status = status
     this.#nodeId = status.nodeId ?? this.#nodeId
     this.#hasServed ||= status.serving !== undefined
-    // Shard 0 keeps the HTTP port. Any other node joins again, unless it was removed during this run.
+    // A removed shard 0 keeps running to serve HTTP. Any other shard rejoins as a new node, unless it was removed during this run.
     if (status.isRemoved === true && this.index > 0) {
       if (this.#hasServed) this.retire()
       else this.#nodeId = undefined

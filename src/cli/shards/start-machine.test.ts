@@ -14,7 +14,7 @@ import { optionsOf } from './testing/options.ts'
 
 const GIB = 2 ** 30
 
-/** Shard i is node i + 1. Only shard 0 knows of `removed`. */
+/** Shard i is node i + 1. Only shard 0 knows that the nodes in `removed` were removed. */
 function plan(
   sets: readonly string[],
   stored: readonly number[] = [],
@@ -98,7 +98,7 @@ test('a shard is left out only after its removal', async () => {
   assert.equal(await plan([], [0, 1, 2], [2, 3]), undefined)
 })
 
-test('an empty shard 0 founds no cluster beside the other shards', async () => {
+test('an empty shard 0 does not found a new cluster next to existing shards', async () => {
   await assert.rejects(plan(['shards=2'], [1]), /the data of shard 0 is missing/)
 })
 

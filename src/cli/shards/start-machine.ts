@@ -12,7 +12,7 @@ import { type MachinePlan, ShardSupervisor } from './supervisor.ts'
 
 const SECRET_BYTES = 32
 
-/** Undefined: one shard, which needs no supervisor. Fails with Failure, DiskError or StoreError. */
+/** Returns undefined for a single shard, which needs no supervisor. Throws Failure, DiskError or StoreError. */
 export async function planMachine(
   given: NodeOptions,
   { disk, random }: Pick<Env, 'disk' | 'random'>,

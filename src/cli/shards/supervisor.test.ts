@@ -67,7 +67,7 @@ test('members start at once, and new shards when shard 0 serves', () => {
   assert.deepEqual(running(), [0, 1, 2])
 })
 
-test('the back-off doubles up to 10 s, and starts over when the shard is stable', async () => {
+test('the restart backoff doubles up to 10 s, and is reset once the shard is stable', async () => {
   const { simulation, serveAll, exit, running, pass, last } = machine()
   const crash = async (): Promise<number> => {
     serveAll()
@@ -106,7 +106,7 @@ test('a refused first start ends all shards', async () => {
   assert.deepEqual(running(), [])
 })
 
-test('a shard whose directory is of the wrong cluster ends the whole machine', async () => {
+test('a shard whose directory belongs to the wrong cluster stops the whole machine', async () => {
   const { simulation, serveAll, report, running, pass } = machine()
   serveAll()
   const failure = { message: 'it must not be served', exitCode: 2 } as const
@@ -162,7 +162,7 @@ test('a shutdown has one turn, waits for every shard that is up, and restarts no
   assert.deepEqual(running(), [])
 })
 
-test('a scrape does without a shard that does not respond', async () => {
+test('a metrics scrape omits a shard that does not respond', async () => {
   const { serveAll, tell, last, pass } = machine()
   serveAll()
   const page = new Map([['header', ['line']]])

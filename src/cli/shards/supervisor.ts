@@ -1,5 +1,5 @@
-// Runs the shards of one machine (decision 0051). Every event leads to `#reconcile`, which starts what may run and tells the shards what
-// they need to know of each other.
+// Supervises the shards of one machine (decision 0051). Every event triggers `#reconcile`, which starts the shards that may run and
+// sends each the state that it needs of the others.
 
 import type { Readiness } from '../../admin/cluster-admin.ts'
 import { Failure, usage } from '../../base/failure.ts'
@@ -18,17 +18,17 @@ import { ShardProcess, type SupervisorWorld } from './shard-process.ts'
 export interface MachinePlan {
   readonly options: MachineOptions
   readonly count: number
-  /** Shards for which the cluster has no room are left out, instead of failing the start. */
+  /** True for `--shards auto`: shards beyond the cluster's node limit are left out instead of failing the start. */
   readonly isAuto: boolean
-  /** Of the shards that are members already, by index. */
+  /** The node ids of the shards that are already cluster members, by shard index. */
   readonly nodeIds: ReadonlyMap<number, number | undefined>
   readonly container: Container | undefined
 }
 
-/** A controller of an earlier level takes shard 0 for a machine of its own, and could place two replicas on one machine. */
+/** The feature level that shards need. Below it, the controller treats shard 0 as a separate machine and could colocate two replicas. */
 const SHARDS_LEVEL = Level.BATCHED_FRAMES
 const TICK_MS = 1_000
-/** A start that has failed waits so long for the other shards, to report all their failures at once. */
+/** After a shard fails to start, the supervisor waits this many ticks for the others, so that it reports all failures together. */
 const FAILURE_TICKS = 3
 
 export class ShardSupervisor {
@@ -140,14 +140,14 @@ export class ShardSupervisor {
     if (this.#first.isDue) this.#start(this.#first, options)
     if (this.#first.nodeId === undefined) return
     const machine = String(this.#first.nodeId)
-    // Shard 0 can't replace a lost disk before every other member responds, its own shards included.
+    // Let new shards join during a disk replacement, because shard 0 needs every other member to respond, its own shards included.
     const mayJoin = this.#joins === 'open' || (this.#joins === 'unknown' && this.#mayReplaceDisk)
     for (const shard of this.#shards.slice(1)) {
       const { index, nodeId, spec } = shard
       if (shard.isDue && (nodeId !== undefined || mayJoin)) {
         this.#start(shard, shardOptions(options, { index, nodeId, machine }))
       } else if (spec !== undefined && spec.options.machine !== machine) {
-        // Shard 0 has joined again under a new id, which the shard takes as its machine when it restarts.
+        // Shard 0 has rejoined under a new id. Restart this shard so that it takes that id as its machine.
         shard.send({ kind: 'stop' })
       }
     }
@@ -163,7 +163,7 @@ export class ShardSupervisor {
     shard.start({ index: shard.index, count, options, container, version: VERSION })
   }
 
-  /** Returns the reason if the machine can't start. */
+  /** Decides whether new shards may join. Returns a `Failure` if the machine cannot start. */
   #decideJoins(): Failure | undefined {
     const { log } = this.#world.env
     const { serving } = this.#first.status
@@ -209,7 +209,7 @@ export class ShardSupervisor {
   }
 }
 
-/** Each shard names only its own directory, but they share the option. */
+/** Suggests one --lost-directory value for all shards, because each names only its own directory but they share the option. */
 function lostDirectoriesHint(failures: string, given: string | undefined): string {
   const named = failures.match(/(?<=once with --lost-directory )\S+(?=: )/g) ?? []
   const all = new Set([...(given?.split(',') ?? []), ...named])

@@ -1,4 +1,4 @@
-// What a node says of itself once it serves clients.
+// The banner that a node prints once it serves clients.
 
 import { REGISTRY_PATH } from '../../admin/api-path.ts'
 import { hostPort } from '../../base/hosts.ts'
@@ -14,20 +14,20 @@ export interface BannerFacts {
   readonly listeners: readonly {
     readonly name: string
     readonly advertised: Address
-    /** Absent: PLAINTEXT. */
+    /** Defaults to PLAINTEXT. */
     readonly securityProtocol?: SecurityProtocol
   }[]
   readonly http: Address | undefined
   /** The schema registry's own port, if it has one. */
   readonly registryAddress?: Address | undefined
-  /** All shards, if there is a supervisor; the other facts are of shard 0. */
+  /** All shards, if there is a supervisor. The other fields then describe shard 0. */
   readonly shards?: readonly Pick<BannerFacts, 'nodeId' | 'listeners'>[]
   readonly httpsOnly?: boolean
   readonly cluster: ClusterOptions | undefined
   readonly dataDir: string
-  /** The directory held data of an earlier start. */
+  /** Whether the directory held data from an earlier run. */
   readonly kept: boolean
-  /** Print lines to paste, too. */
+  /** Whether to print example client commands too. */
   readonly hints: boolean
 }
 
@@ -83,7 +83,7 @@ function raftText({ raft, peers }: ClusterOptions): string {
   return `${hostPort(raft)} (founded by the nodes ${ids.join(', ')})`
 }
 
-/** `bootstrap` is `host:port`, or several with commas. */
+/** Example client commands to paste. `bootstrap` is a comma-separated list of `host:port`. */
 export function pasteLines(bootstrap: string): string[] {
   const hints = quickstarts(bootstrap).flatMap(({ client, needs, text }) => [
     '',

@@ -1,4 +1,4 @@
-// What a node tells people who start it with a container engine: they give settings and directories to that, not to the node.
+// Error messages for users who run a node in a container, and so pass settings and volumes to the container engine.
 
 import { hostPort } from '../../base/hosts.ts'
 
@@ -6,12 +6,12 @@ export interface Container {
   readonly userId: number
 }
 
-/** A node that is the first process was started by such an engine: elsewhere the system itself has that number. */
+/** Detects a container by process id 1, which outside a container belongs to the init system. */
 export function containerOf(processId: number, userId: number | undefined): Container | undefined {
   return processId === 1 && userId !== undefined ? { userId } : undefined
 }
 
-/** Where a listener takes every address of the container, none of which clients outside know. */
+/** The error for a listener that binds all of the container's addresses, none of which outside clients can use. */
 export function askForAddress({ name, port }: { name: string; port: number }): string {
   const prefix = name === 'PLAINTEXT' ? '' : `${name}://`
   const variable = `CHRONIK_ADVERTISED_KAFKA=${prefix}${hostPort({ host: 'localhost', port })}`

@@ -7,7 +7,7 @@ import { Failure } from '../../base/failure.ts'
 import { Deadline, RetryLoop } from '../../env/retry.ts'
 
 const POLL_MS = 500
-/** Another replica may be about to catch up; after so long without any progress it is not. */
+/** After this long without progress, draining counts as stuck. Until then, another replica may still catch up. */
 const STUCK_MS = 5_000
 const NAMED_MAX = 5
 
@@ -27,8 +27,8 @@ export function drainTargetOf({ nodes }: ClusterStatus, nodeId: number): DrainTa
 }
 
 /**
- * Resolves with the partitions that stay, since their only replica is there. Fails where others stay because no other replica is in
- * sync, and when it takes too long.
+ * Returns the partitions that the target still leads because it holds their only replica. Throws on timeout, or if other partitions
+ * cannot move because no other replica is in sync.
  */
 export async function waitUntilDrained(
   { env }: Pick<AdminWorld, 'env'>,
@@ -68,7 +68,7 @@ async function ledBy(client: AdminClient, { nodeIds }: DrainTarget): Promise<Par
   return rows
 }
 
-/** Throws where none of them has anywhere to go. */
+/** Throws if none of the remaining replicated partitions has an in-sync replica outside the target. */
 function refuseStuck({ kind, name, nodeIds }: DrainTarget, left: readonly PartitionRow[]): void {
   const stuck = left.filter(({ isr, replicas }) => {
     return replicas.length > 1 && isr.every((id) => nodeIds.includes(id))

@@ -1,11 +1,11 @@
-// Lines to paste, for each kind of client, that write to a node and read it back. `chronik start --hints` prints them, and
-// tests run them as they are.
+// Copy-and-paste examples for each kind of client that write to a node and read back. `chronik start --hints` prints them, and tests
+// run them unchanged.
 
 export interface Quickstart {
   readonly client: 'kcat' | 'java' | 'python' | 'node'
-  /** What must be there first, for a person. */
+  /** The prerequisites, as shown to the user. */
   readonly needs: string
-  /** What reads the text: a POSIX shell, or Java's `jshell` with kafka-clients on its class path. */
+  /** The interpreter for `text`: a POSIX shell, or Java's `jshell` with kafka-clients on its class path. */
   readonly reader: 'sh' | 'jshell'
   readonly text: string
   /** The value of the record that the text writes to the topic. */
@@ -14,7 +14,7 @@ export interface Quickstart {
 
 export const QUICKSTART_TOPIC = 'quickstart'
 
-/** `bootstrap` is `host:port` as a client is told it, or several with commas. */
+/** `bootstrap` is a comma-separated list of advertised `host:port` addresses. */
 export function quickstarts(bootstrap: string): readonly Quickstart[] {
   return [kcat(bootstrap), python(bootstrap), nodeJs(bootstrap), java(bootstrap)]
 }

@@ -1,5 +1,4 @@
-// The world of the start command: this process. What a node needs is loaded here, when it is needed, so that no other
-// command pays for it.
+// The real I/O dependencies of `chronik start`. The server is imported lazily, so that other commands do not pay for loading it.
 
 import type { RunningNode, StartWorld } from '../commands/start.ts'
 import type { Env, Timer } from '../../env/env.ts'
@@ -12,7 +11,7 @@ import { bannerListeners } from './banner.ts'
 import { containerOf } from './container.ts'
 import { chronikOptions } from '../options/start.ts'
 
-/** After the first clients have connected: what would only make the start longer. */
+/** The delay before tuning that would only slow down startup. The first clients have connected by then. */
 const STARTED_MS = 3_000
 
 export function tuneOnceStarted({ timers, log }: Env): Timer {
@@ -25,7 +24,7 @@ export function tuneOnceStarted({ timers, log }: Env): Timer {
 }
 
 export function realWorld(): StartWorld {
-  // A reader of our output that goes away must not take the node with it.
+  // Ignore write errors, so that a closed output pipe does not bring down the node.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
   return {
     environment: process.env,

@@ -1,10 +1,10 @@
-// `--reset`: deletes what a node keeps in its data directory, after asking, and never what does not look like a node's.
+// `--reset`: deletes a node's data after confirmation. It refuses a directory that contains anything that a node would not create.
 
 import { DiskError, type Disk } from '../../env/disk.ts'
 import { Failure } from '../../base/failure.ts'
 import { WRONG_CLUSTER_FILE } from '../../server/members/wrong-cluster.ts'
 
-/** What the root of a data directory may hold; anything else means that it is not one. */
+/** The entries allowed at the top of a data directory. Any other entry means that it is not a data directory. */
 const OURS =
   /^((chronik|members|replaced|suspect)\.json|damaged\.\d+|removed\.\d+\.[\w-]+|checkpoint|journal|logs|lock)([.-](tmp|journal))?$/
 
@@ -14,10 +14,10 @@ export const SHARD_DIRECTORY = /^shard-([1-9]\d?)$/
 /** The file that a running node holds locked. */
 export const LOCK_FILE = 'lock'
 
-/** What every data directory of Kafka has. */
+/** A file that every Kafka data directory has. */
 const KAFKAS = 'meta.properties'
 
-/** Whether a node has kept data there before. Fails where a Kafka has, whose topics would seem to be gone. */
+/** Whether the directory holds a node's data. Throws if it holds Kafka's data, whose topics would appear to be lost. */
 export async function holdsData(directory: string, disk: Disk): Promise<boolean> {
   const names = await namesIn(directory, disk)
   if (names.includes(KAFKAS) && !names.some(isOfNode)) {
@@ -30,19 +30,19 @@ export async function holdsData(directory: string, disk: Disk): Promise<boolean>
 }
 
 export interface ResetWorld {
-  /** Do not ask. */
+  /** Skips the confirmation (--yes). */
   readonly sure: boolean
   readonly ask: ((question: string) => Promise<boolean>) | undefined
   readonly say: (text: string) => void
 }
 
-/** A directory whose content goes, and what it may hold. */
+/** A directory to be emptied, with a test for the entries that it is expected to contain. */
 export interface ResetPart {
   readonly path: string
   readonly isOurs: (name: string) => boolean
 }
 
-/** Whether `name` is of those that a node keeps at the top of its directory. */
+/** Whether `name` is one of the entries that a node creates at the top of its data directory. */
 export function isOfNode(name: string): boolean {
   return OURS.test(name) || name.startsWith(WRONG_CLUSTER_FILE)
 }
@@ -56,7 +56,10 @@ export async function resetData(directory: string, disk: Disk, world: ResetWorld
   return resetParts(directory, parts, disk, world)
 }
 
-/** Empties `directory`, whose parts are itself and those below it in which nodes may run. All of it or nothing. */
+/**
+ * Empties `directory`. `parts` are the directory itself and the subdirectories in which nodes may run. Nothing is deleted unless
+ * every part passes its check and can be locked.
+ */
 export async function resetParts(
   directory: string,
   parts: readonly ResetPart[],

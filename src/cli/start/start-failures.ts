@@ -1,4 +1,4 @@
-// Why a node could not start, said so that the person at the terminal knows what to do.
+// Turns a node's startup errors into messages that tell the user what to do.
 
 import { hostPort } from '../../base/hosts.ts'
 import { DiskError } from '../../env/disk.ts'
@@ -14,9 +14,9 @@ import { type Container, explainVolume } from './container.ts'
 import { LOCK_FILE } from './reset.ts'
 import type { NodeOptions } from '../options/start.ts'
 
-/** What to throw instead of `error`; the error itself where it is a defect rather than something to mend. */
+/** Returns the error to throw instead of `error`. A bug, which the user cannot fix, is returned unchanged. */
 export function explainStartFailure(error: unknown, options: NodeOptions, container?: Container): unknown {
-  // With this exit code, systemd does not start the node again.
+  // A usage error has exit code 2, after which systemd does not restart the node.
   if (error instanceof NodeRemovedError || error instanceof WrongClusterError) return usage(error.message)
   const message =
     error instanceof NetError
@@ -29,7 +29,7 @@ export function explainStartFailure(error: unknown, options: NodeOptions, contai
   return message === undefined ? error : new Failure(message, { cause: error })
 }
 
-/** A port may be taken by a node that runs on the same data; that it runs is then what to say. */
+/** If a port is in use and the data directory is locked, returns the lock error, because the real cause is a node that already runs. */
 export async function realReason(
   error: unknown,
   { dataDir }: Pick<NodeOptions, 'dataDir'>,
@@ -73,7 +73,7 @@ function explainNet(error: NetError, options: NodeOptions): string | undefined {
   }
 }
 
-/** Why the directory can't be used, and what to do. */
+/** Explains why the data directory cannot be used, and what to do. */
 export function explainDisk(error: DiskError, dataDir: string, container?: Container): string {
   const holder = /held by [^():,;]+/.exec(error.message)?.[0]
   const another = 'give another directory with --data-dir'

@@ -1,11 +1,11 @@
-// How a node that stays until others can do without it is stopped: by the signal, its end, a second signal.
+// Tests the controlled shutdown of a node that waits until the cluster can do without it: first signal, completion, second signal.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { runUntilStopped, STOP_MS_MAX } from './stopping.ts'
 
-/** A node that may go when the test says so, and is told to stop once it has started. */
+/** A fake node that is signalled once it has started, and finishes leaving when the test allows it. */
 class Told {
   readonly time = new FakeClock()
   readonly said: string[] = []
@@ -14,7 +14,7 @@ class Told {
   stops = 0
   exitCode: number | undefined
   signal: (name: string) => void = assert.fail
-  /** How it ended: undefined as long as it has not. */
+  /** How the run ended. Undefined while it is still running. */
   end: string | undefined
 
   constructor() {
@@ -53,7 +53,7 @@ class Told {
   }
 }
 
-test('a node that may wait is not cut short while it does, and stops when it may go', async () => {
+test('the stop timeout does not interrupt a controlled shutdown, and the node stops once it may', async () => {
   const told = await Told.now()
   told.left.resolve()
   await told.time.advance(0)
@@ -61,13 +61,13 @@ test('a node that may wait is not cut short while it does, and stops when it may
   assert.equal(told.time.timerCount, 0)
 })
 
-test('a second signal ends it while it waits', async () => {
+test('a second signal exits during the controlled shutdown', async () => {
   const told = await Told.now()
   told.signal('SIGTERM')
   assert.equal(told.exitCode, 1)
 })
 
-test('what fails while it waits ends the wait, and is told', async () => {
+test('a failure during the controlled shutdown ends the wait and is reported', async () => {
   for (const fail of ['failed', 'left'] as const) {
     const told = await Told.now()
     if (fail === 'failed') told.failed.resolve(new Error('no use'))

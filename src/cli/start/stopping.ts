@@ -1,29 +1,29 @@
-// How a node stops: the first signal stops it cleanly, a second one at once. Stopping at once is safe too, since whatever
-// was acknowledged is on disk; the next start then has a little more to read.
+// Shuts a node down: cleanly on the first signal, immediately on a second. An immediate exit is safe too, because all acknowledged
+// data is on disk. The next start then has slightly more to recover.
 
 import type { Env } from '../../env/env.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
 
 export interface Signals {
-  /** Returns the function that takes the listener off. */
+  /** Returns a function that removes the listener. */
   on(listener: (signal: string) => void): () => void
 }
 
-/** Ends the process; in tests it throws. */
+/** Exits the process. In tests it throws instead. */
 export type ExitNow = (code: 0 | 1) => never
 
-/** A clean stop that takes longer is cut short. */
+/** The time limit for a clean stop, after which the process exits anyway. */
 export const STOP_MS_MAX = 1_800
 
 export interface Stoppable {
-  /** Once it was told to stop: resolves when others can do without it, for as long as it may wait for that. */
+  /** The controlled shutdown before `stop`. Resolves when the cluster can do without the node, or when its wait limit expires. */
   leave?(): Promise<void>
   stop(): Promise<void>
-  /** Resolves with what is wrong when there is no use in going on. */
+  /** Resolves with the error if the node fails and cannot continue. */
   readonly failed?: Promise<Error>
 }
 
-/** Starts the node, waits for a signal, stops it. A signal that comes before it has started ends the process at once. */
+/** Starts the node, waits for a signal, and stops it. A signal during startup exits the process at once. */
 export async function runUntilStopped(
   world: { readonly signals: Signals; readonly exitNow: ExitNow; readonly say: (text: string) => void },
   env: Pick<Env, 'clock' | 'timers'>,

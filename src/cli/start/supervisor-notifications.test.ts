@@ -1,4 +1,4 @@
-// When a node calls itself ready, alive and stopping; on simulated time, and with whole nodes in the simulated world.
+// Tests when a node notifies systemd that it is ready, alive and stopping, in simulated time and with simulated nodes.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -18,7 +18,7 @@ function rig(silenceMsMax?: number) {
   const signs = new LifeSigns({ clock: timers, timers }, supervisor)
   let readiness: Readiness = { ready: false, reason: 'it is loading its data' }
   signs.follow(() => readiness)
-  /** What it tells within that time, in that state. */
+  /** Returns the notifications sent within `ms` while the node is in this state. */
   const within = async (ms: number, state: Readiness = readiness): Promise<string[]> => {
     readiness = state
     await timers.advance(ms)
@@ -27,7 +27,7 @@ function rig(silenceMsMax?: number) {
   return { timers, signs, within }
 }
 
-test('a start may take as long as it makes progress, and is over when the node serves', async () => {
+test('the start timeout is extended while startup progresses, and the node is ready when it serves', async () => {
   const { signs, within } = rig()
   const [first, second, ...later] = await within(61_000)
   assert.equal(first, `STATUS=not ready: starting,WATCHDOG=1,${MORE_TIME}`)
@@ -38,7 +38,7 @@ test('a start may take as long as it makes progress, and is over when the node s
   signs.close()
 })
 
-test('whoever waits for the start waits ten seconds for other nodes', async () => {
+test('a node that waits for other nodes reports ready after ten seconds', async () => {
   const { signs, within } = rig()
   await within(15_000)
   const reason = 'it waits for node 2'
@@ -49,7 +49,7 @@ test('whoever waits for the start waits ten seconds for other nodes', async () =
   signs.close()
 })
 
-test('a node that is watched gives a sign at half of the time; one that stands still gives none', async () => {
+test('a node pings the watchdog at half its interval, and a stalled node does not', async () => {
   const { timers, signs, within } = rig(30_000)
   await within(100, { ready: true })
   assert.deepEqual(await within(60_000), Array(4).fill('WATCHDOG=1'))
@@ -59,7 +59,7 @@ test('a node that is watched gives a sign at half of the time; one that stands s
   assert.equal(timers.timerCount, 0)
 })
 
-test('a stop is told at once, and given time', async () => {
+test('a stop is reported at once, and its timeout is extended', async () => {
   const { signs, within } = rig()
   await within(100, { ready: true })
   signs.stopping()
@@ -74,7 +74,7 @@ test('a stop is told at once, and given time', async () => {
   signs.close()
 })
 
-test('the first machine of a new cluster is ready before the others are there', async () => {
+test('the first machine of a new cluster reports ready before the others have started', async () => {
   const simulation = new Simulation(1)
   const told: string[] = []
   const peers = [1, 2, 3].map((nodeId) => ({ nodeId, host: `n${nodeId}`, port: 9192 }))

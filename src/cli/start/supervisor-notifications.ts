@@ -1,21 +1,21 @@
-// What a node tells the supervisor that started it, so that a unit of systemd may be of Type=notify.
+// Sends status notifications to the supervisor that started the node, so that a systemd unit can have Type=notify.
 //
-// It is ready when it serves: `systemctl restart` ends then. While it waits for other nodes it is called ready after some seconds too,
-// since whoever starts one machine after the other would never come to the next.
+// The node reports ready when it serves, which is when `systemctl restart` returns. It also reports ready after some seconds of
+// waiting for other nodes, because a script that starts machines one by one would otherwise never reach the next.
 //
-// It lives as long as its event loop turns. A disk that does not answer is no reason to be killed: the node has handed over what it led
-// (peers/disk-health.ts), and another process would wait for the same disk. A failed sync ends the process anyway.
+// It pings the watchdog as long as its event loop runs. A hung disk is no reason to be killed: the node has already transferred its
+// leadership (peers/disk-health.ts), and a new process would wait for the same disk. A failed fsync exits the process anyway.
 
 import type { Readiness } from '../../admin/cluster-admin.ts'
 import type { Clock, Logger, Timer, Timers } from '../../env/env.ts'
 import { type Supervisor, takeSupervisor } from '../../env/node/supervisor.ts'
 
-/** A start is to be seen when it is over. */
+/** The poll interval during startup, kept short so that readiness is reported promptly. */
 const STARTING_LOOK_MS = 100
 const LOOK_MS = 1_000
-/** What others need to take a node back that was restarted, several times over. */
+/** How long to wait for other nodes before reporting ready anyway. Several times what a restarted node needs to rejoin. */
 const WAIT_MS_MAX = 10_000
-/** However long a start or a stop may take that makes progress: so often it asks for so much more time. */
+/** While starting or stopping, the node extends systemd's timeout by `ASKED_MS` at this interval. */
 const ASK_MS = 20_000
 const ASKED_MS = 60_000
 
@@ -27,7 +27,7 @@ export class LifeSigns {
   #readiness: () => Readiness = () => ({ ready: false, reason: 'starting' })
   #phase: Phase = 'starting'
   #waitsSinceMs: number | undefined
-  /** What a stop has to wait for. */
+  /** What the shutdown is waiting for. */
   #stopsAfter: string | undefined
   #status: string | undefined
   #statusAtMs = -Infinity
@@ -40,7 +40,7 @@ export class LifeSigns {
     this.#look()
   }
 
-  /** From now on this says how the node is. */
+  /** Sets the function that reports the node's readiness from now on. */
   readonly follow = (readiness: () => Readiness): void => {
     this.#readiness = readiness
   }
@@ -52,7 +52,7 @@ export class LifeSigns {
     this.#look('STOPPING=1')
   }
 
-  /** The node serves until others can do without it; `reason` is why they can't. */
+  /** Records why the shutdown is delayed. The node keeps serving until the cluster can do without it. */
   readonly stoppingAfter = (reason: string): void => {
     this.#stopsAfter = reason
   }
@@ -70,7 +70,7 @@ export class LifeSigns {
       news.push('READY=1')
     }
     const status = this.#describe(readiness)
-    // Nobody reads what a start does for the blink of an eye.
+    // Rate-limit status updates, because startup passes through some states too quickly to read.
     const isDue = news.length > 0 || nowMs - this.#statusAtMs >= LOOK_MS
     if (isDue && status !== this.#status) {
       this.#status = status
@@ -88,7 +88,7 @@ export class LifeSigns {
     this.#timer = timers.after(Math.min(lookMs, this.#beatMs / 4), () => this.#look())
   }
 
-  /** Half of what the supervisor bears: one message may be late. */
+  /** The ping interval: at most half the watchdog timeout, so that one message may be late. */
   get #beatMs(): number {
     const { silenceMsMax = Infinity } = this.#supervisor
     return Math.min(silenceMsMax / 2, this.#phase === 'running' ? Infinity : ASK_MS)
@@ -112,7 +112,7 @@ export class LifeSigns {
   }
 }
 
-/** Undefined where nobody supervises this process. */
+/** Returns undefined if this process has no supervisor to notify. */
 export function lifeSigns(
   environment: Record<string, string | undefined>,
   env: { readonly clock: Clock; readonly timers: Timers; readonly log: Logger },

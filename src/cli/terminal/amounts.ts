@@ -1,4 +1,4 @@
-// Amounts as people read them.
+// Formats counts, durations and sizes for display.
 
 /** `1 record`, `2 records` */
 export function plural(count: number, noun: string): string {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SecretLine } from './ask-secret.ts'
 
-test('a password is taken as it is typed, with what was struck out gone', () => {
+test('a password is read as typed, and backspace removes characters', () => {
   const line = new SecretLine()
   const [first, second] = [Buffer.from('ä').subarray(0, 1), Buffer.from('ä').subarray(1)]
   for (const chunk of [first, second, 'b', 'c\u007f', '\u001b[A', 'x😀\b', 'd e'])

@@ -1,10 +1,10 @@
-// A password from the person at the terminal, which does not show it.
+// Prompts for a password at the terminal without echoing it.
 
 import { Failure } from '../../base/failure.ts'
 
 const [CTRL_C, CTRL_D, ESCAPE] = ['\u0003', '\u0004', '\u001b']
 
-/** Undefined where standard input or standard error is no terminal. */
+/** Returns undefined if standard input or standard error is not a terminal. */
 export function terminalAskSecret(): ((question: string) => Promise<string>) | undefined {
   const { stdin, stderr } = process
   if (!stdin.isTTY || !stderr.isTTY) return undefined
@@ -31,7 +31,7 @@ export function terminalAskSecret(): ((question: string) => Promise<string>) | u
   }
 }
 
-/** What was typed so far, where the terminal itself edits nothing. */
+/** Accumulates the typed password and handles backspace, because a terminal in raw mode does no line editing. */
 export class SecretLine {
   readonly #decoder = new TextDecoder()
   #text = ''
@@ -40,10 +40,10 @@ export class SecretLine {
     return this.#text
   }
 
-  /** Undefined: there is more to come. */
+  /** Returns how the input ended, or undefined if it has not ended yet. */
   take(chunk: Uint8Array): 'entered' | 'stopped' | undefined {
     const typed = this.#decoder.decode(chunk, { stream: true })
-    // An arrow or another key without a character.
+    // Ignore escape sequences, such as arrow keys.
     if (typed.startsWith(ESCAPE)) return undefined
     for (const character of typed) {
       if (character === '\r' || character === '\n') return 'entered'

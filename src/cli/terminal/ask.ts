@@ -1,6 +1,6 @@
-// A yes-or-no question to the person at the terminal.
+// Asks the user a yes/no question at the terminal.
 
-/** Undefined where standard input or standard error is no terminal. Anything but y or yes is no. */
+/** Returns undefined if standard input or standard error is not a terminal. Any answer other than y or yes means no. */
 export function terminalAsk(): ((question: string) => Promise<boolean>) | undefined {
   if (!process.stdin.isTTY || !process.stderr.isTTY) return undefined
   return async (question) => {

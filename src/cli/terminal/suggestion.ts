@@ -37,8 +37,8 @@ type Selector = (typeof SELECTORS)[number]
 const HTTP_COMMANDS: readonly string[] = ['cluster', 'tier']
 
 /**
- * Another command for the same cluster, in double quotes: `"chronik topic list --bootstrap host:9092"`. `words` are the command's
- * name and options, `operands` the names that it is given.
+ * Formats another command for the same cluster, in double quotes: `"chronik topic list --bootstrap host:9092"`. `words` are the
+ * command's name and options, and `operands` its positional arguments.
  */
 export function suggested(
   world: World,
@@ -69,7 +69,7 @@ export function suggestedBackupList(given: {
   ])}"`
 }
 
-/** Messages end up in logs, so a secret has to be typed again. */
+/** Redacts a secret value, because messages end up in logs. The user has to type it again. */
 function withoutSecret(pair: string): string {
   const [name = ''] = pair.split('=', 1)
   return /secret|password/i.test(name) ? `${name}=${HIDDEN}` : pair
@@ -81,7 +81,7 @@ export function suggestedDev(program: string, words: string, dataDir: string | u
   return `"${program} ${shellLine(['dev', ...words.split(' '), ...where])}"`
 }
 
-/** The command that is running, with all its arguments and options, and then `more`. */
+/** Formats the running command with all its arguments and options, followed by `more`. */
 export function suggestedAgain(world: World, command: Command, ...more: readonly string[]): string {
   const path: Command[] = []
   for (let at: Command | null = command; at !== null; at = at.parent) path.unshift(at)
@@ -94,7 +94,7 @@ export function suggestedAgain(world: World, command: Command, ...more: readonly
     path.map((one) => one.name()),
     operands.filter((one) => typeof one === 'string'),
     [
-      // A hidden option is another spelling of a visible one.
+      // Skip hidden options, which are aliases of visible ones.
       ...path.flatMap((one) => one.options.flatMap((own) => (own.hidden ? [] : typed(one, own)))),
       ...implicit.flatMap((one) => selecting(world, given, one)),
       ...more,
@@ -102,7 +102,10 @@ export function suggestedAgain(world: World, command: Command, ...more: readonly
   )
 }
 
-/** A variable becomes an option, because it may have been set for this command only. A profile has set its variables by now. */
+/**
+ * Returns the option for a selector. A variable becomes an option, because it may have been set for this command only. A profile has
+ * already set its variables.
+ */
 function selecting(world: World, given: ClusterSelection, selector: Selector): string[] {
   const { key, flag } = selector
   // A login in --command-config overrides the token's variable, but would not override --token-file.

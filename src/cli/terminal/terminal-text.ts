@@ -7,7 +7,7 @@ import type { DataWorld } from '../data-world.ts'
 /** Keeps line feeds and tabs. JSON keeps its meaning, because control characters become JSON escapes. */
 export const terminalText = (text: string): string => text.replaceAll(/[^\n\t]+/g, visibleText)
 
-/** Output that is written as bytes stays exact: those are the records that `consume` prints. */
+/** Sanitizes all text that the command prints. Output written as bytes, which is the records of `consume`, stays unchanged. */
 export function withTerminalText<World extends DataWorld>(world: World): World {
   const { output, say, progress, ask, askSecret } = world
   return {

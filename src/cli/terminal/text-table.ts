@@ -1,11 +1,11 @@
-// A table for a terminal: columns as wide as they need be, numbers to the right.
+// Formats a table for the terminal, with columns sized to fit and numbers right-aligned.
 
 import { visibleText } from '../../base/visible-text.ts'
 
 export type Cell = string | number
 
 export function textTable(head: readonly string[], given: readonly (readonly Cell[])[]): string {
-  // Clients choose names of groups, users and themselves.
+  // Escape control characters, because clients choose group names, user names and client ids.
   const rows = given.map((row) => row.map((cell) => (typeof cell === 'string' ? visibleText(cell) : cell)))
   const widths = head.map((title, column) =>
     Math.max(title.length, ...rows.map((row) => String(row[column] ?? '').length)),

@@ -1,4 +1,4 @@
-// Runs the commands that talk to a cluster in this process, with a world of their own: what they print, what they say, how they exit.
+// Test support: runs CLI commands in this process with fake I/O, and captures their output, messages and exit code.
 
 import { callHttp } from '../../env/node/http-client.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
@@ -32,26 +32,26 @@ import { withStandardError } from './run-one.ts'
 export interface Run {
   readonly code: number
   readonly out: string
-  /** What was said to the person, line by line. */
+  /** The messages to the user, one per line. */
   readonly said: string
   readonly progress: readonly string[]
 }
 
 export interface Setting {
   readonly input?: readonly string[]
-  /** Input from a file instead, and a person who watches. */
+  /** Simulates input from a file, and a terminal that shows progress. */
   readonly file?: Uint8Array
   readonly answer?: boolean
-  /** What the person types where it is not shown. */
+  /** The user's responses to password prompts. */
   readonly secrets?: readonly string[]
   readonly environment?: Readonly<Record<string, string>>
-  /** The reader of the output goes away after so many writes. */
+  /** The output pipe closes after this many writes. */
   readonly writesMax?: number
-  /** Ctrl-C once so much was printed. */
+  /** Simulates Ctrl-C after this many writes. */
   readonly stopAfterWrites?: number
-  /** Ctrl-C once this holds for something printed. */
+  /** Simulates Ctrl-C once the printed text satisfies this predicate. */
   readonly stopWhen?: (text: string) => boolean
-  /** Ctrl-C as soon as the command listens for it. */
+  /** Simulates Ctrl-C as soon as the command listens for it. */
   readonly stopsAtOnce?: boolean
   readonly callHttp?: typeof callHttp
 }
@@ -123,7 +123,7 @@ async function* inputOf(chunks: readonly string[]): AsyncGenerator<Uint8Array> {
   for (const chunk of chunks) yield Promise.resolve(new TextEncoder().encode(chunk))
 }
 
-/** In tenths, so that there is time to say how far it is. */
+/** Yields the file in ten chunks with pauses, so that the command has time to show progress. */
 async function* slowly(file: Uint8Array): AsyncGenerator<Uint8Array> {
   const length = Math.ceil(file.length / 10)
   for (let at = 0; at < file.length; at += length) {

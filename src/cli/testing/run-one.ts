@@ -14,7 +14,7 @@ export function runOneCommand(
   return withStandardError(errors, () => runProgram([name, ...args], table))
 }
 
-/** The program reports failures on the process's own standard error. */
+/** Captures the process's real standard error, where the program reports failures. */
 export async function withStandardError<T>(lines: string[], action: () => Promise<T>): Promise<T> {
   const original = process.stderr.write.bind(process.stderr)
   process.stderr.write = (chunk: string | Uint8Array) => {

@@ -12,30 +12,30 @@ import type { DataWorld } from '../data-world.ts'
 
 export interface SimSetting {
   readonly input?: string
-  /** After `input` the pipe stays open. */
+  /** Keeps standard input open after `input`. */
   readonly open?: boolean
-  /** The reader of the output is gone. */
+  /** Simulates a closed output pipe. */
   readonly brokenPipe?: boolean
   readonly startJob?: DataWorld['startJob']
-  /** Why no program can be run. */
+  /** If set, every program fails to run with this reason. */
   readonly programProblem?: string
 }
 
 export interface SimResult {
   readonly code: number
   readonly out: string
-  /** The messages, and then the failure. */
+  /** The messages to the user, followed by the error message if the command failed. */
   readonly said: string
 }
 
 export interface SimProcess {
-  /** Lets the time pass until the command has ended. */
+  /** Advances simulated time until the command has ended. */
   result(): Promise<SimResult>
   /** The messages so far. */
   readonly said: readonly string[]
-  /** Ctrl-C. */
+  /** Simulates Ctrl-C. */
   stop(): void
-  /** SIGKILL. */
+  /** Simulates SIGKILL. */
   kill(): void
 }
 
@@ -53,7 +53,7 @@ export class SimCommands {
     return this.start(line, setting).result()
   }
 
-  /** What a command printed that must succeed. */
+  /** Runs a command, asserts that it succeeds, and returns its output. */
   async out(line: string, setting: SimSetting = {}): Promise<string> {
     const { code, out, said } = await this.run(line, setting)
     assert.equal(code, 0, `${line}: ${said}`)

@@ -1,4 +1,4 @@
-// Administration of access rules: which there are, further ones, and fewer.
+// Admin client for ACLs: lists, creates and deletes them.
 
 import { createAcls } from '../../protocol/messages/create-acls.ts'
 import { deleteAcls } from '../../protocol/messages/delete-acls.ts'
@@ -24,7 +24,7 @@ export const asFilter = (filter: AclBindingFilter) => ({
   permissionType: filter.permission,
 })
 
-/** Throws KafkaError, RequestError, as all here. */
+/** Like every request function in this file, throws KafkaError or RequestError. */
 export function findAcls(cluster: Cluster, filter: AclBindingFilter): Promise<AclBinding[]> {
   return atController(cluster, true, async (connection) => {
     const answer = await connection.request(describeAcls, () => asFilter(filter))
@@ -43,7 +43,7 @@ export function findAcls(cluster: Cluster, filter: AclBindingFilter): Promise<Ac
   })
 }
 
-/** Those that are there already stay. */
+/** Idempotent: ACLs that already exist are unaffected. */
 export async function addAcls(cluster: Cluster, rules: readonly AclBinding[]): Promise<void> {
   await atController(cluster, true, async (connection) => {
     const answer = await connection.request(createAcls, () => ({ creations: rules.map(asCreation) }))
@@ -53,7 +53,7 @@ export async function addAcls(cluster: Cluster, rules: readonly AclBinding[]): P
   })
 }
 
-/** Exactly these; those that are gone already stay away. */
+/** Deletes exactly these ACLs. Those that no longer exist are ignored. */
 export async function removeAcls(cluster: Cluster, rules: readonly AclBinding[]): Promise<void> {
   await atController(cluster, true, async (connection) => {
     const answer = await connection.request(deleteAcls, () => ({ filters: rules.map(asFilter) }))

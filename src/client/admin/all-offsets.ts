@@ -13,14 +13,14 @@ import { type GroupsOfNode, groupsOfNode, isComplete, type ListedGroup } from '.
 
 export interface CommittedOfGroup {
   readonly group: string
-  /** Its offsets are start offsets. */
+  /** For a share group, the offsets are start offsets. */
   readonly isShareGroup: boolean
   readonly topics: readonly {
     readonly name: string
     readonly partitions: readonly {
       readonly partition: number
       readonly offset: number
-      /** -1: not known. */
+      /** -1 if unknown. */
       readonly leaderEpoch: number
       readonly metadata: string | null
     }[]
@@ -30,26 +30,26 @@ export interface CommittedOfGroup {
 interface OffsetsOptions {
   readonly requireStable?: boolean
   /**
-   * Gets each group whose offsets can't be read, which is then left out, and null if the groups of some coordinator are missing. Without
-   * it, either is an error.
+   * Called for each group whose offsets cannot be read, which is then omitted, and with null if some coordinator's groups are
+   * missing. If it is not set, either case throws.
    */
   readonly onFailure?: (groupId: string | null, error: unknown) => void
 }
 
 export const UNSTABLE_OFFSET = -1
 
-/** Since it, several groups are asked for at once. */
+/** The first OffsetFetch version that takes several groups in one request. */
 const SEVERAL_SINCE = 8
 /** Later versions name topics by id only. */
 const VERSION_MAX = 9
 const GROUPS_AT_ONCE = 100
 
-/** A node that says nothing for so long is down or cut off, and others coordinate its groups soon. */
+/** A node that is silent for this long is assumed to be down or partitioned, and other nodes will soon coordinate its groups. */
 const NODE_SILENT_MS_MAX = 5_000
 
 /**
- * By the names of the groups. Throws KafkaError, RequestError: transient while groups move between nodes. With `requireStable`, an offset
- * that an open transaction may change is `UNSTABLE_OFFSET` (KIP-447).
+ * Returns the offsets of all groups, sorted by group id. Throws KafkaError or RequestError, which is transient while groups move
+ * between nodes. With `requireStable`, an offset that an open transaction may change is `UNSTABLE_OFFSET` (KIP-447).
  */
 export async function allCommitted(cluster: Cluster, options: OffsetsOptions = {}): Promise<CommittedOfGroup[]> {
   const { nodes } = await cluster.refresh([])
@@ -73,7 +73,7 @@ export async function allCommitted(cluster: Cluster, options: OffsetsOptions = {
   return committed.toSorted((a, b) => (a.group < b.group ? -1 : 1))
 }
 
-/** Undefined if the node falls silent. While its responses keep coming, `ask` may take any time. */
+/** Runs `ask`, or returns undefined if the node stops responding. There is no time limit while responses keep arriving. */
 async function unlessSilent<T>(
   cluster: Cluster,
   node: NodeInfo,
@@ -113,7 +113,7 @@ async function committedAt(
 
 const isShareGroup = ({ type }: ListedGroup): boolean => type === 'share'
 
-/** Whoever may not describe the cluster is told of those groups alone that it may describe, and not that there are others. */
+/** Throws unless the caller may describe the cluster. Without that ACL, brokers silently omit the groups that it may not describe. */
 async function checkSeesAll(connection: BrokerConnection): Promise<void> {
   const { clusterAuthorizedOperations: allowed } = await connection.request(describeCluster, () => ({
     includeClusterAuthorizedOperations: true,
@@ -217,7 +217,7 @@ function readEach<Group extends { readonly groupId: string; readonly errorCode: 
 const isUnstable = ({ errorCode }: { readonly errorCode: number }): boolean =>
   errorCode === ErrorCode.UNSTABLE_OFFSET_COMMIT
 
-/** A group or a topic may be deleted between two requests. */
+/** False if the group or topic was deleted between two requests. */
 const stillExists = ({ errorCode }: { readonly errorCode: number }): boolean =>
   errorCode !== ErrorCode.GROUP_ID_NOT_FOUND &&
   errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION &&

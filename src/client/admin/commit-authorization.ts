@@ -1,4 +1,4 @@
-// Whether the ACLs would let the caller commit a group's offsets, asked without committing any (KIP-430).
+// Checks whether the ACLs would let the caller commit a group's offsets, without committing any (KIP-430).
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { describeGroups } from '../../protocol/messages/describe-groups.ts'
@@ -17,7 +17,7 @@ const NEEDS_READ = 'the ACL operation Read is required'
 const lacksRead = (operations: number): boolean =>
   operations !== NOT_REQUESTED && (operations & (1 << AclOperation.read)) === 0
 
-/** Throws the KafkaError that the commit would get, or RequestError. A broker that is too old to tell passes. */
+/** Throws the KafkaError that the commit would get, or RequestError. The check passes if the broker is too old to report ACLs. */
 export function checkMayCommit(cluster: Cluster, groupId: string, topics: readonly string[]): Promise<void> {
   const limits = { timeoutMs: cluster.requestTimeoutMs }
   return new Coordinator(cluster, groupId).call(limits, async (connection) => {

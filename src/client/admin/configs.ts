@@ -1,4 +1,4 @@
-// Configuration of topics, nodes and groups: read and change.
+// Admin client for the configs of topics, brokers and groups: describes and alters them.
 
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts'
 import { describeConfigs } from '../../protocol/messages/describe-configs.ts'
@@ -9,13 +9,13 @@ import type { Cluster } from '../cluster.ts'
 
 export interface ConfigResource {
   readonly type: 'topic' | 'broker' | 'group'
-  /** A topic's name, a group id, or a node id (empty: the default of all nodes). */
+  /** A topic name, a group id or a node id. An empty node id means the cluster-wide default. */
   readonly name: string
 }
 
 export interface ConfigEntry {
   readonly name: string
-  /** Null for a sensitive one. */
+  /** Null for a sensitive config. */
   readonly value: string | null
   readonly readOnly: boolean
   readonly isDefault: boolean
@@ -31,7 +31,7 @@ export type ConfigOrigin =
   | 'file or flags'
   | 'built in'
 
-/** By Kafka's number (`ConfigSource`). */
+/** Indexed by Kafka's `ConfigSource` number. */
 const SOURCES: readonly ConfigOrigin[] = [
   'unknown',
   'topic',
@@ -48,12 +48,12 @@ const SET = 0
 const DELETE = 1
 const TOPICS_AT_ONCE = 200
 
-/** Sorted by name. Throws KafkaError, RequestError. */
+/** Returns the resource's configs, sorted by name. Throws KafkaError, RequestError. */
 export async function describeConfig(cluster: Cluster, { type, name }: ConfigResource): Promise<ConfigEntry[]> {
   return (await describeSome(cluster, type, [name], false)).flatMap(({ entries }) => entries)
 }
 
-/** By topic. A topic that does not exist is left out, and one that the broker refuses has the error. Throws KafkaError, RequestError. */
+/** Returns each topic's configs, or its error if the broker refuses. Nonexistent topics are omitted. Throws KafkaError, RequestError. */
 export async function configsOfTopics(
   cluster: Cluster,
   topics: readonly string[],
@@ -68,7 +68,7 @@ export async function configsOfTopics(
   return found
 }
 
-/** With `returnsErrors`, it throws only if every resource has a transient error. */
+/** With `returnsErrors`, per-resource errors are returned, and it throws only if every resource has a transient error. */
 function describeSome(
   cluster: Cluster,
   type: ConfigResource['type'],
@@ -95,10 +95,7 @@ function describeSome(
   })
 }
 
-/**
- * Sets the configs with a value, and returns those with null to their default; all or none. Throws KafkaError,
- * RequestError.
- */
+/** Atomically sets the configs that have a value and resets those that are null to their defaults. Throws KafkaError, RequestError. */
 export async function alterConfig(
   cluster: Cluster,
   resource: ConfigResource,

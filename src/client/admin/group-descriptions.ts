@@ -35,8 +35,8 @@ type Description = DescribedGroup | KafkaError
 type Describe = (to: BrokerConnection, ids: readonly string[]) => Promise<[string, Description][]>
 
 /**
- * Asks one coordinator. A group that does not exist has the state `Dead`, or is a KafkaError GROUP_ID_NOT_FOUND, depending on
- * the broker's version. Throws RequestError.
+ * Describes the groups at one coordinator. Depending on the broker's version, a nonexistent group has the state `Dead` or is a
+ * KafkaError GROUP_ID_NOT_FOUND. Throws RequestError.
  */
 export async function describeGroupsAt(
   connection: BrokerConnection,
@@ -58,7 +58,7 @@ export async function describeGroupsAt(
   return found
 }
 
-/** UNSUPPORTED_VERSION: the cluster's feature level does not allow groups of that type yet. */
+/** UNSUPPORTED_VERSION also counts as absent: it means that the cluster's feature level does not allow that group type yet. */
 function isAbsent(one: Description | undefined): boolean {
   if (!(one instanceof KafkaError)) return one === undefined || one.state === 'Dead'
   return one.code === ErrorCode.GROUP_ID_NOT_FOUND || one.code === ErrorCode.UNSUPPORTED_VERSION

@@ -1,5 +1,5 @@
-// The groups of a whole cluster. Each node lists those that it coordinates, and a partition of the committed offsets that moves
-// meanwhile may be on no node's list. So each node also tells, before and after its list, which partitions it leads.
+// Lists the groups of a whole cluster. Each node lists the groups that it coordinates, so an offsets topic partition that moves
+// meanwhile may be in no node's list. To detect that, each node is asked which partitions it leads before and after it lists.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { metadata } from '../../protocol/messages/metadata.ts'
@@ -12,17 +12,17 @@ export interface ListedGroup {
   /** `classic`, `consumer` or `share`. */
   readonly type: string
   readonly protocolType: string
-  /** Empty where the broker is too old to tell. */
+  /** Empty if the broker is too old to report it. */
   readonly state: string
 }
 
 export interface GroupsOfNode {
   readonly groups: readonly ListedGroup[]
-  /** The partitions of the committed offsets that it led all the while: all their groups are here. */
+  /** The offsets topic partitions that the node led throughout the request. `groups` includes all their groups. */
   readonly led: ReadonlySet<number>
-  /** Partitions of the committed offsets that the node knows of; 0 before the first group. */
+  /** The partition count of the offsets topic, as the node knows it. 0 before the first group exists. */
   readonly partitions: number
-  /** The user may not describe that topic, so `led` and `partitions` say nothing. */
+  /** True if the user may not describe the offsets topic, in which case `led` and `partitions` are meaningless. */
   readonly isHidden?: boolean
 }
 
@@ -30,7 +30,7 @@ type Coverage = Pick<GroupsOfNode, 'led' | 'partitions' | 'isHidden'>
 
 const OFFSETS_TOPIC = '__consumer_offsets'
 
-/** Throws KafkaError while the node can't tell: it has just taken over, or lost its majority. */
+/** Lists the groups that one node coordinates. Throws KafkaError if the node has just taken over or has lost its majority. */
 export async function groupsOfNode(connection: BrokerConnection, nodeId: number): Promise<GroupsOfNode> {
   const { value, ...coverage } = await whileLeading(connection, nodeId, OFFSETS_TOPIC, async () => {
     const { errorCode, groups } = await connection.request(listGroups, () => ({}))
@@ -48,7 +48,7 @@ export async function groupsOfNode(connection: BrokerConnection, nodeId: number)
   }
 }
 
-/** What `ask` returns, and the partitions of a coordinator's topic that the node led all the while. */
+/** Runs `ask`, and returns its result with the partitions of the coordinator topic that the node led throughout. */
 export async function whileLeading<T>(
   connection: BrokerConnection,
   nodeId: number,
@@ -67,7 +67,7 @@ export async function whileLeading<T>(
   }
 }
 
-/** Whether every partition of the coordinator's topic is on one of the lists. */
+/** Whether the lists together cover every partition of the coordinator topic. */
 export function isComplete<List extends Coverage>(lists: readonly List[]): boolean {
   const led = new Set(lists.flatMap((list) => [...list.led]))
   return led.size >= Math.max(0, ...lists.map(({ partitions }) => partitions))

@@ -15,24 +15,27 @@ import { retrying } from '../retrying.ts'
 import type { QueueProgress } from '../share/admin-share-offsets.ts'
 
 export interface GroupProgress extends TopicPartition {
-  /** The next offset to read; null: none is committed, so a member begins where its `auto.offset.reset` says. */
+  /** The committed offset. Null if there is none, in which case a member starts according to its `auto.offset.reset`. */
   readonly committed: number | null
-  /** The partition's high watermark; null where the partition is gone. */
+  /** The partition's high watermark. Null if the partition no longer exists. */
   readonly end: number | null
-  /** Without markers and aborted records; null if either offset is null. */
+  /** The lag, excluding markers and aborted records. Null if either offset is null. */
   readonly lag: number | null
-  /** Only without a committed offset: see `UncommittedPartition`. */
+  /** Present only if there is no committed offset; see `UncommittedPartition`. */
   readonly retained?: number | null
 }
 
-/** Its lag is unknown, because only the consumer knows where it starts. The figures are null while it has no leader. */
+/**
+ * A partition without a committed offset. Its lag is unknown because only the consumer knows where it starts. The figures are null
+ * while it has no leader.
+ */
 export interface UncommittedPartition extends TopicPartition {
   readonly end: number | null
   /** The high watermark minus the log start offset: the upper bound of the lag. */
   readonly retained: number | null
 }
 
-/** Of every node, sorted by id. While a coordinator moves it asks again, so that none is missing. */
+/** Lists the groups of all nodes, sorted by id. Retries while a coordinator is moving, so that no group is missed. */
 export async function listAllGroups(cluster: Cluster): Promise<ListedGroup[]> {
   const timeoutMs = cluster.requestTimeoutMs
   return retrying(cluster, { timeoutMs }, async () => {
@@ -46,10 +49,7 @@ export async function listAllGroups(cluster: Cluster): Promise<ListedGroup[]> {
   })
 }
 
-/**
- * A group that does not exist has the state `Dead`, or is a KafkaError `GROUP_ID_NOT_FOUND`, as the broker's version
- * has it.
- */
+/** Depending on the broker's version, a nonexistent group either has the state `Dead` or throws KafkaError `GROUP_ID_NOT_FOUND`. */
 export async function describeGroup(
   cluster: Cluster,
   groupId: string,
@@ -79,7 +79,7 @@ export async function findGroup(
   }
 }
 
-/** Where the group stands in every partition of the topics that it has committed offsets or assignments in, sorted. */
+/** Returns the group's offset and lag, sorted, for every partition of the topics in which it has commits or assignments. */
 export async function groupProgress(
   cluster: Cluster,
   { groupId, members }: Pick<DescribedGroup, 'groupId' | 'members'>,
@@ -108,7 +108,7 @@ export async function groupProgress(
   ].toSorted(byPlace)
 }
 
-/** The partitions without an offset, among those of the topics that have a committed or an assigned partition. */
+/** Returns the partitions without a committed offset, among all topics that have a committed or assigned partition. */
 export async function uncommittedPartitions(
   cluster: Cluster,
   committed: readonly TopicPartition[],
@@ -138,7 +138,7 @@ export async function uncommittedPartitions(
   })
 }
 
-/** As `uncommittedPartitions`, for a caller that knows the topics. A topic that is gone has 0 partitions. */
+/** Like `uncommittedPartitions`, for a caller that knows the partition counts. A deleted topic has 0 partitions. */
 export function partitionsWithoutCommit(
   committed: readonly TopicPartition[],
   assigned: readonly TopicPartition[],
@@ -154,7 +154,7 @@ export function partitionsWithoutCommit(
   })
 }
 
-/** A partition for which a share group has no state. */
+/** The empty progress of a partition for which a share group has no state. */
 export function unstartedQueue({ topic, partition }: TopicPartition): QueueProgress {
   return {
     topic,
@@ -169,7 +169,7 @@ export function unstartedQueue({ topic, partition }: TopicPartition): QueueProgr
   }
 }
 
-/** Those that there are still. */
+/** Filters out the partitions that no longer exist. */
 export async function existingOf<T extends TopicPartition>(cluster: Cluster, partitions: readonly T[]): Promise<T[]> {
   await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
     cluster.refresh([...new Set(partitions.map(({ topic }) => topic))]),
@@ -177,7 +177,7 @@ export async function existingOf<T extends TopicPartition>(cluster: Cluster, par
   return partitions.filter(({ topic, partition }) => partition < (cluster.topic(topic)?.partitions.length ?? 0))
 }
 
-/** In the order of topic names (by code unit), then of partitions. */
+/** Orders by topic name (by code unit), then by partition. */
 export function byPlace(a: TopicPartition, b: TopicPartition): number {
   return a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1
 }

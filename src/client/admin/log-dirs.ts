@@ -1,4 +1,4 @@
-// What partitions take on the disks of their leaders, and in the bucket (DescribeLogDirs).
+// The sizes of partitions on their leaders' disks and in tiered storage (DescribeLogDirs).
 
 import { describeLogDirs } from '../../protocol/messages/describe-log-dirs.ts'
 import { throwIfError } from '../client-error.ts'
@@ -8,16 +8,16 @@ import { retrying } from '../retrying.ts'
 
 export interface PartitionSizes {
   readonly diskBytes: number
-  /** Null: nothing, or the brokers are Kafka's, which do not say it. */
+  /** The part in tiered storage. Null if there is none, or if the brokers are Apache Kafka, which does not report it. */
   readonly tier: {
     readonly start: number
-    /** Exclusive. */
+    /** The end offset, exclusive. */
     readonly end: number
     readonly bytes: number
   } | null
 }
 
-/** By `keyOf`. Throws KafkaError, RequestError; it takes the right to describe the cluster. */
+/** Returns the sizes keyed by `keyOf`. Requires the Describe ACL on the cluster. Throws KafkaError, RequestError. */
 export function sizesOf(
   cluster: Cluster,
   partitions: readonly TopicPartition[],

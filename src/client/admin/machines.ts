@@ -5,7 +5,7 @@ import { throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { retrying } from '../retrying.ts'
 
-/** The name of each live node's machine. */
+/** Maps each live node's id to the name of its machine. */
 export function describeMachines(cluster: Cluster): Promise<ReadonlyMap<number, string>> {
   return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
     const connection = await cluster.anyConnection()

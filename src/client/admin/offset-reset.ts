@@ -1,10 +1,10 @@
-// Where a group would stand in partitions after it was set back or forward. Nothing is committed here.
+// Computes the new offsets for a group offset reset. Nothing is committed here.
 
 import type { Cluster } from '../cluster.ts'
 import type { CommittedOffset } from '../consumer/group-offsets.ts'
 import { findOffsets, keyOf, type TopicPartition } from '../partition-offsets.ts'
 
-/** The first record that is there, the end, an offset, the first record at or after a time, or so many records on (or back). */
+/** The target of a reset: the log start, the end, an offset, the first record at or after a time, or a relative shift. */
 export type ResetTo =
   | 'earliest'
   | 'latest'
@@ -13,14 +13,14 @@ export type ResetTo =
   | { readonly shiftBy: number }
 
 export interface PlannedOffset extends TopicPartition {
-  /** Null: none is committed. */
+  /** The current committed offset. Null if there is none. */
   readonly from: number | null
-  /** Always within what is there. Null where nothing is committed that could be shifted. */
+  /** The new offset, clamped to the log's range. Null for a shift if there is no committed offset. */
   readonly to: number | null
   readonly end: number
 }
 
-/** In the order of `partitions`, which must exist. Throws KafkaError, RequestError. */
+/** Returns the new offsets in the order of `partitions`, which must exist. Throws KafkaError, RequestError. */
 export async function planReset(
   cluster: Cluster,
   committed: readonly CommittedOffset[],
@@ -38,7 +38,7 @@ export async function planReset(
   }
   const starts = await offsetsAt('beginning')
   const atTime = typeof to === 'object' && 'timestampMs' in to ? await offsetsAt(to) : undefined
-  // Last, so that nothing that was found lies beyond it.
+  // Fetch the end offsets last, so that no offset found earlier is beyond them.
   const ends = await offsetsAt('end')
   return partitions.map(({ topic, partition }, i) => {
     const from = offsetOf.get(keyOf({ topic, partition })) ?? null
@@ -58,6 +58,6 @@ function targetOf(
   if (to === 'latest') return end
   if ('offset' in to) return within(to.offset)
   if ('shiftBy' in to) return from === null ? null : within(from + to.shiftBy)
-  // No record is that new.
+  // Use the end if no record is at or after the timestamp.
   return atTime === undefined || atTime < 0 ? end : atTime
 }

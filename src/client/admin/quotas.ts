@@ -1,4 +1,4 @@
-// Administration of quotas: which there are, and what changes about them (KIP-546).
+// Admin client for client quotas: lists and alters them (KIP-546).
 
 import { alterClientQuotas } from '../../protocol/messages/alter-client-quotas.ts'
 import { describeClientQuotas } from '../../protocol/messages/describe-client-quotas.ts'
@@ -12,7 +12,7 @@ export interface ListedQuotas {
   readonly values: Readonly<Record<string, number>>
 }
 
-/** Sorted. Throws KafkaError, RequestError, as all here. */
+/** Returns all quotas, sorted by entity. Like `alterQuotas`, throws KafkaError or RequestError. */
 export function listQuotas(cluster: Cluster): Promise<ListedQuotas[]> {
   return atController(cluster, true, async (connection) => {
     const everything = { components: [], strict: false }
@@ -27,7 +27,7 @@ export function listQuotas(cluster: Cluster): Promise<ListedQuotas[]> {
   })
 }
 
-/** By the name of each quota; null removes it. Others stay. */
+/** `changes` is keyed by quota name, and null removes a quota. Other quotas are unchanged. */
 export async function alterQuotas(
   cluster: Cluster,
   entity: QuotaEntity,

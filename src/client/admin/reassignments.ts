@@ -8,7 +8,7 @@ import type { Cluster } from '../cluster.ts'
 
 export interface PartitionTarget {
   readonly partition: number
-  /** The preferred leader first. */
+  /** The target replicas, with the preferred leader first. */
   readonly replicas: readonly number[]
 }
 

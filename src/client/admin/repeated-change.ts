@@ -1,4 +1,4 @@
-// Makes a change safe to repeat whose repetition is refused when the first attempt has taken effect, as a deletion's is.
+// Makes it safe to retry a change, such as a deletion, whose retry fails if the first attempt took effect.
 
 import type { ErrorName } from '../../protocol/error-codes.ts'
 import { KafkaError, RequestError } from '../client-error.ts'
@@ -7,8 +7,8 @@ import { KafkaError, RequestError } from '../client-error.ts'
 const UNDECIDED: readonly ErrorName[] = ['REQUEST_TIMED_OUT', 'NOT_COORDINATOR', 'COORDINATOR_NOT_AVAILABLE']
 
 /**
- * Wraps the attempts of one change. Once an attempt has ended with an unknown outcome, the error `doneIf` means that it took effect,
- * and the result is undefined. Before that, the error is the caller's.
+ * Wraps the attempts of one change. After an attempt with an unknown outcome, the error `doneIf` means that the change took effect,
+ * and the result is undefined. Before any such attempt, that error is thrown as usual.
  */
 export function repeatedChange<Argument, Result>(
   doneIf: ErrorName,

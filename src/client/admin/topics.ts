@@ -1,6 +1,5 @@
-// Administration of topics: list, describe, create, grow, delete, and deleting records. Each call asks the node that
-// can do it, and again after a passing failure; KafkaError says what the broker refuses, RequestError that it can't
-// be reached.
+// Admin client for topics: list, describe, create, add partitions, delete, and delete records. Each call goes to the responsible node
+// and retries transient failures. It throws KafkaError if the broker refuses, and RequestError if no response arrives.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { createPartitions } from '../../protocol/messages/create-partitions.ts'
@@ -21,9 +20,9 @@ const COMPACTED = 'The topic is compacted; records can be deleted only if its cl
 
 export interface NewTopic {
   readonly name: string
-  /** -1: the broker's num.partitions. */
+  /** -1 means the broker's num.partitions. */
   readonly partitions?: number
-  /** -1: the broker's default.replication.factor. */
+  /** -1 means the broker's default.replication.factor. */
   readonly replicationFactor?: number
   readonly configs?: Readonly<Record<string, string>>
 }
@@ -31,19 +30,19 @@ export interface NewTopic {
 export interface CreatedTopic {
   readonly name: string
   readonly topicId: string
-  /** -1 where the broker does not say. */
+  /** -1 if the broker does not report it. */
   readonly partitions: number
   readonly replicationFactor: number
 }
 
-/** All topics, sorted by name, internal ones too. */
+/** Returns all topics, including internal ones, sorted by name. */
 export async function listTopics(cluster: Cluster): Promise<TopicInfo[]> {
   const timeoutMs = cluster.requestTimeoutMs
   const { topics } = await retrying(cluster, { timeoutMs }, () => cluster.refresh('all'))
   return topics.toSorted((a, b) => (a.name < b.name ? -1 : 1))
 }
 
-/** In the order asked. A missing topic is a KafkaError `UNKNOWN_TOPIC_OR_PARTITION` at once. */
+/** Returns the topics in the order of `names`. A missing topic throws KafkaError `UNKNOWN_TOPIC_OR_PARTITION` without retries. */
 export async function describeTopics(cluster: Cluster, names: readonly string[]): Promise<TopicInfo[]> {
   const timeoutMs = cluster.requestTimeoutMs
   const { topics } = await retrying(cluster, { timeoutMs }, () => cluster.refresh(names))
@@ -56,7 +55,7 @@ export async function describeTopics(cluster: Cluster, names: readonly string[])
 }
 
 export interface ChangeOptions {
-  /** An attempt with an unknown outcome is repeated, and counts as success if it has taken effect. Default: its error is thrown. */
+  /** Retries an attempt whose outcome is unknown, and succeeds if that attempt took effect. By default its error is thrown. */
   readonly repeat?: boolean
 }
 
@@ -93,7 +92,7 @@ export async function createTopic(
   return { name, topicId, partitions: numPartitions, replicationFactor: answer.replicationFactor }
 }
 
-/** A topic with another layout or other configs is somebody else's. */
+/** Checks that an existing topic is the one that an earlier attempt created. One with another layout or other configs is not. */
 async function foundAsCreated(
   cluster: Cluster,
   { name, partitions = -1, replicationFactor = -1, configs = {} }: NewTopic,
@@ -113,7 +112,7 @@ async function foundAsCreated(
 
 const TOPIC_RESOURCE = 2
 
-/** False also if the caller may not describe them. */
+/** Whether the topic has the wanted configs. Also false if the caller may not describe them. */
 async function hasConfigs(
   cluster: Cluster,
   resourceName: string,
@@ -130,7 +129,7 @@ async function hasConfigs(
   return configurationKeys.every((key) => found.get(key) === wanted[key])
 }
 
-/** Up to `count` partitions in all. */
+/** Adds partitions until the topic has `count` in total. */
 export async function growTopic(
   cluster: Cluster,
   name: string,
@@ -148,14 +147,14 @@ export async function growTopic(
   const attempt = repeat ? repeatedChange('INVALID_PARTITIONS', grow) : grow
   if ((await atController(cluster, repeat, attempt)) !== undefined) return
   const [found] = await describeTopics(cluster, [name])
-  // The count was refused for another reason, which one more request tells.
+  // The count was refused for another reason. Send the request once more to get that error.
   if (found!.partitions.length !== count) await atController(cluster, false, grow)
 }
 
-/** Since it, topics may be named by id, and names are nullable. */
+/** The first DeleteTopics version that can identify topics by id, and has nullable names. */
 const DELETE_STATES_SINCE = 6
 
-/** Only a deletion by id is repeated: by then the name may be another topic's. */
+/** Only a deletion by id is retried, because by then the name may belong to a new topic. */
 export async function deleteTopic(
   cluster: Cluster,
   name: string,
@@ -177,17 +176,14 @@ export async function deleteTopic(
   replaced()
 }
 
-/** The zero id if the responding node does not know the topic; the controller then decides by name. */
+/** Returns the topic's id, or the zero id if the responding node does not know the topic. It is then deleted by name. */
 async function deletableId(cluster: Cluster, name: string): Promise<string> {
   const timeoutMs = cluster.requestTimeoutMs
   const { topics } = await retrying(cluster, { timeoutMs }, () => cluster.refresh([name]))
   return topics.find((topic) => topic.name === name && topic.errorCode === 0)?.topicId ?? ZERO_UUID
 }
 
-/**
- * Deletes the records below `offset` (-1: all that are committed now); resolves with the new log starts, in the order
- * asked.
- */
+/** Deletes the records below each `offset`, where -1 means the high watermark. Returns the new log start offsets, grouped by leader. */
 export async function deleteRecordsBefore(
   cluster: Cluster,
   partitions: readonly (TopicPartition & { readonly offset: number })[],
@@ -217,7 +213,7 @@ export async function deleteRecordsBefore(
   })
 }
 
-/** Calls the controller until it works; looks for another where the one known is none any more. */
+/** Runs `attempt` against the controller with retries, and looks the controller up again after each failure. */
 export async function atController<T>(
   cluster: Cluster,
   repeatable: boolean,
@@ -240,7 +236,7 @@ export async function atController<T>(
   try {
     return await retrying(cluster, limits, ask)
   } catch (error) {
-    // A controller that hangs uses up the whole time with one attempt, and has a successor by now.
+    // A hung controller uses up the whole timeout in one attempt. It has a successor by now, so retry once more.
     const hasHung = attempts === 1 && error instanceof RequestError && error.fault === 'timed-out'
     if (!repeatable || !hasHung) throw error
     return retrying(cluster, limits, ask)

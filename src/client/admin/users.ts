@@ -1,4 +1,4 @@
-// Administration of users: list them, give them a password, remove them (KIP-554).
+// Admin client for SCRAM users: lists them, sets passwords and removes them (KIP-554).
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { alterUserScramCredentials } from '../../protocol/messages/alter-user-scram-credentials.ts'
@@ -20,7 +20,7 @@ export interface ListedUser {
   readonly mechanisms: readonly ScramMechanism[]
 }
 
-/** Sorted by name. Throws KafkaError, RequestError. */
+/** Returns the users, sorted by name. Throws KafkaError, RequestError. */
 export function listUsers(cluster: Cluster): Promise<ListedUser[]> {
   return atController(cluster, true, async (connection) => {
     const answer = await connection.request(describeUserScramCredentials, () => ({ users: null }))
@@ -36,7 +36,7 @@ export function listUsers(cluster: Cluster): Promise<ListedUser[]> {
   })
 }
 
-/** For every mechanism, whether the user is there or not. The password itself is not sent. Throws KafkaError, RequestError. */
+/** Creates or updates the user's credentials for every SCRAM mechanism. The password is not sent. Throws KafkaError, RequestError. */
 export async function setPassword(cluster: Cluster, name: string, password: string): Promise<void> {
   const upsertions = saltedForAll(password, (bytes) => cluster.env.random.bytes(bytes)).map(
     ({ mechanism, ...salted }) => ({ name, mechanism: SCRAM_MECHANISMS[mechanism].number, ...salted }),
@@ -44,7 +44,7 @@ export async function setPassword(cluster: Cluster, name: string, password: stri
   await alter(cluster, name, { upsertions, deletions: [] })
 }
 
-/** KafkaError `RESOURCE_NOT_FOUND`: there is no such user. Throws KafkaError, RequestError. */
+/** Throws KafkaError, with `RESOURCE_NOT_FOUND` if there is no such user, or RequestError. */
 export async function removeUser(cluster: Cluster, name: string): Promise<void> {
   const user = (await listUsers(cluster)).find((one) => one.name === name)
   if (user === undefined) throw new KafkaError(ErrorCode.RESOURCE_NOT_FOUND, `user ${name}`)
@@ -54,7 +54,7 @@ export async function removeUser(cluster: Cluster, name: string): Promise<void> 
 
 type Changes = Parameters<typeof alterUserScramCredentials.request.encode>[0]
 
-/** All in one request, so that nothing is half done. Apache Kafka takes one change of a user at a time. */
+/** Sends all changes in one atomic request. Falls back to one request each for Apache Kafka, which allows one change per user. */
 async function alter(cluster: Cluster, name: string, changes: Changes): Promise<void> {
   try {
     await alterAtOnce(cluster, name, changes)

@@ -10,7 +10,7 @@ export interface AbortedStart {
 }
 
 export class AbortedFilter {
-  /** Those that begin after the batches seen so far, the next one last. */
+  /** The aborted transactions that begin after the batches seen so far, in descending order, so that the next one is last. */
   readonly #ahead: AbortedStart[]
   /** The producers whose current transaction is aborted. */
   readonly #producers = new Set<number | bigint>()

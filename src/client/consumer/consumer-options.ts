@@ -1,9 +1,9 @@
-// A consumer's settings; the names after Kafka's, with units.
+// Consumer options. Their names follow Kafka's configs, with units.
 
 /** Under `read_committed` a reader stops at the last stable offset, and skips the records of aborted transactions. */
 export type Isolation = 'read_uncommitted' | 'read_committed'
 
-/** As requests encode it. */
+/** The isolation levels as encoded in requests. */
 export const ISOLATION_CODES = { read_uncommitted: 0, read_committed: 1 } as const
 
 export interface ConsumerOptions {
@@ -13,13 +13,13 @@ export interface ConsumerOptions {
   readonly fetchWaitMs: number
   /** fetch.min.bytes */
   readonly fetchBytesMin: number
-  /** fetch.max.bytes: of one answer; a larger first batch still comes. */
+  /** fetch.max.bytes: the size limit of one response. The first batch is returned even if it is larger. */
   readonly fetchBytesMax: number
   /** max.partition.fetch.bytes */
   readonly partitionBytesMax: number
   /** check.crcs */
   readonly checkCrcs: boolean
-  /** auto.offset.reset, for an offset that the log does not have (any more). */
+  /** auto.offset.reset: what to do if the fetch offset is out of range. */
   readonly onOutOfRange: 'beginning' | 'end' | 'fail'
   readonly retryBackoffMs: number
 }

@@ -1,5 +1,4 @@
-// The consumer of assigned partitions in the simulated world: where it starts, that it goes on through cut
-// connections, and what it says of offsets that are not there.
+// Tests the consumer with manually assigned partitions in the simulator: start positions, dropped connections and out-of-range offsets.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -61,7 +60,7 @@ async function consumeFrom(from: StartFrom, count: number): Promise<number[]> {
 
 const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, i) => from + i)
 
-test('it starts at the beginning, at an offset inside a batch, at a time, at the end', async () => {
+test('the consumer starts at the beginning, at an offset inside a batch, at a timestamp, or at the end', async () => {
   assert.deepEqual(await consumeFrom('beginning', 50), range(0, 50))
   assert.deepEqual(await consumeFrom({ offset: 13 }, 37), range(13, 50))
   assert.deepEqual(await consumeFrom({ timestampMs: 1131 }, 36), range(14, 50))
@@ -69,7 +68,7 @@ test('it starts at the beginning, at an offset inside a batch, at a time, at the
   assert.deepEqual(await consumeFrom('end', 1), [])
 })
 
-test('poll waits as long as it is told, and returns what arrives meanwhile', async () => {
+test('poll waits up to its timeout, and returns records that arrive meanwhile', async () => {
   const { simulation, cluster, broker } = await world(2)
   const consumer = new Consumer(cluster)
   consumer.assign([{ topic: TOPIC, partition: 1, from: 'end' }])
@@ -82,7 +81,7 @@ test('poll waits as long as it is told, and returns what arrives meanwhile', asy
   assert.deepEqual(offsetsOf(await simulation.settle(consumer.poll(5000))), [0])
 })
 
-test('every record comes once and in order through cut connections', async () => {
+test('every record is delivered once and in order despite dropped connections', async () => {
   for (let seed = 1; seed <= 20; seed++) {
     const simulated = await world(seed, () => 5)
     const { simulation, cluster, broker } = simulated
@@ -105,7 +104,7 @@ test('every record comes once and in order through cut connections', async () =>
   }
 })
 
-test('a node has one fetch at a time: none waits behind the long poll of another', async () => {
+test("each node has one fetch at a time, so none queues behind another's long poll", async () => {
   const { simulation, cluster, broker } = await world(6, () => 5)
   const consumer = new Consumer(cluster)
   consumer.assign([
@@ -118,7 +117,7 @@ test('a node has one fetch at a time: none waits behind the long poll of another
   assert.equal(broker.fetchesBehind, 0)
 })
 
-test('a consumer leaves a frozen leader for the next one', async () => {
+test('a consumer switches from a frozen leader to its successor', async () => {
   const simulation = new Simulation(7)
   const nodes = [1, 2].map((nodeId) => ({ nodeId, host: `node-${nodeId}`, port: 9092 }))
   let leader = { nodeId: 1, epoch: 1 }
@@ -140,7 +139,7 @@ test('a consumer leaves a frozen leader for the next one', async () => {
   consumer.close()
 })
 
-test('an offset that is not there fails, or is replaced, as asked', async () => {
+test('an out-of-range offset fails or is reset, as configured', async () => {
   const { simulation, cluster } = await world(4)
   const strict = new Consumer(cluster)
   strict.assign([{ topic: TOPIC, partition: 0, from: { offset: 51 } }])
@@ -154,7 +153,7 @@ test('an offset that is not there fails, or is replaced, as asked', async () => 
   lenient.close()
 })
 
-test('a new assignment forgets the old one; a closed consumer says so', async () => {
+test('a new assignment replaces the old one, and a closed consumer throws', async () => {
   const { simulation, cluster } = await world(5)
   const consumer = new Consumer(cluster)
   consumer.assign([{ topic: TOPIC, partition: 0, from: 'beginning' }])
@@ -166,7 +165,7 @@ test('a new assignment forgets the old one; a closed consumer says so', async ()
   await assert.rejects(consumer.poll(10), ClientError)
 })
 
-test('a fetched batch with a wrong CRC is refused, a cut one at the end left for later', () => {
+test('a fetched batch with a wrong CRC is rejected, and a truncated last batch is left for the next fetch', () => {
   const batch = buildBatch([{ key: null, value: text('v'), timestampMs: 1 }])
   const cut = Buffer.concat([batch, batch.subarray(0, 30)])
   assert.equal(recordsFrom(cut, 0, true).records.length, 1)

@@ -1,6 +1,6 @@
-// The consumer of assigned partitions: fetches from their leaders, one long poll per node, and hands out records in
-// order. While the caller works on what `poll` returned, the next fetches run; what they bring waits for the next
-// `poll`, so memory is bounded by one answer per node.
+// A consumer of manually assigned partitions. It fetches from their leaders, with one long poll per node, and returns records in
+// order. It prefetches while the caller processes the last `poll`, and holds the results for the next one, so memory is bounded by
+// one response per node.
 
 import type { Timer } from '../../env/env.ts'
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts'
@@ -18,14 +18,14 @@ export interface Assigned extends TopicPartition {
   readonly from: StartFrom
 }
 
-/** One partition's progress. A new object for each assignment, so that late answers to an old one are known. */
+/** One partition's fetch state. Each assignment creates a new object, so that late responses for an old one are recognized. */
 interface Progress extends TopicPartition {
   from: StartFrom
   /** The next offset to fetch; undefined until `from` is resolved. */
   position: number | undefined
-  /** After what `poll` handed out. */
+  /** The offset after the last record that `poll` returned. */
   consumed: number | undefined
-  /** As of the last answer; -1 before. */
+  /** As of the last response. -1 before the first. */
   highWatermark: number
   lastStableOffset: number
   fetching: boolean
@@ -42,7 +42,7 @@ export class Consumer {
   readonly #cluster: Cluster
   readonly #options: ConsumerOptions
   readonly #lane: RequestLane
-  /** Nodes that have a fetch to answer. Another one would wait behind its long poll, and the two would take turns for ever. */
+  /** The nodes with a fetch in flight. A second fetch would queue behind the first's long poll, and the two would alternate forever. */
   readonly #fetching = new Set<number>()
   #partitions = new Map<string, Progress>()
   #arrived: Arrived[] = []
@@ -59,13 +59,13 @@ export class Consumer {
     this.#lane = cluster.openLane()
   }
 
-  /** Replaces the assignment. What was fetched and not handed out is forgotten. */
+  /** Replaces the assignment, and discards records that were fetched but not yet returned. */
   assign(partitions: readonly Assigned[]): void {
     this.#partitions = new Map(partitions.map((p) => [keyOf(p), progressOf(p)]))
     this.#arrived = []
   }
 
-  /** Adds partitions, or moves assigned ones to another position. The others are not disturbed. */
+  /** Adds partitions, or seeks in already assigned ones. Other partitions are unaffected. */
   add(partitions: readonly Assigned[]): void {
     this.remove(partitions)
     for (const partition of partitions) this.#partitions.set(keyOf(partition), progressOf(partition))
@@ -80,12 +80,12 @@ export class Consumer {
     return [...this.#partitions.values()].map(({ topic, partition }) => ({ topic, partition }))
   }
 
-  /** The offset after the last record handed out, or where it will start once known. */
+  /** The offset after the last record returned, or the start offset if none has been. Undefined until that is known. */
   position(partition: TopicPartition): number | undefined {
     return this.#partitions.get(keyOf(partition))?.consumed
   }
 
-  /** As of the last answer; undefined before the first. */
+  /** As of the last response. Undefined before the first. */
   highWatermark(partition: TopicPartition): number | undefined {
     const highWatermark = this.#partitions.get(keyOf(partition))?.highWatermark
     return highWatermark === undefined || highWatermark < 0 ? undefined : highWatermark
@@ -97,7 +97,7 @@ export class Consumer {
     return offset === undefined || offset < 0 ? undefined : offset
   }
 
-  /** Positions of what was handed out: what a group commits. */
+  /** The positions after the records that `poll` has returned, which are the offsets that a group commits. */
   consumed(): (TopicPartition & { readonly offset: number })[] {
     return [...this.#partitions.values()].flatMap(({ topic, partition, consumed }) =>
       consumed === undefined ? [] : [{ topic, partition, offset: consumed }],
@@ -105,9 +105,9 @@ export class Consumer {
   }
 
   /**
-   * The next records of all partitions, each partition's in order; none when nothing came in `waitMs`. Transient
-   * failures are retried and not seen here. Throws KafkaError (`OFFSET_OUT_OF_RANGE` under `onOutOfRange: 'fail'`,
-   * authorization and the like), and ClientError `closed`.
+   * Returns the next records, in order within each partition, or none if nothing arrives within `waitMs`. Transient failures are
+   * retried internally. Throws KafkaError (such as an authorization error, or `OFFSET_OUT_OF_RANGE` under `onOutOfRange: 'fail'`) and
+   * ClientError `closed`.
    */
   async poll(waitMs: number): Promise<ConsumedRecord[]> {
     if (this.#closed) throw new ClientError('closed', 'the consumer is closed')
@@ -154,7 +154,7 @@ export class Consumer {
     })
   }
 
-  /** Starts whatever can be started. Nothing more is fetched while something waits to be handed out. */
+  /** Starts all fetches and lookups that are due. Nothing is fetched while records are waiting for `poll`. */
   #pump(): void {
     if (this.#closed || this.#arrived.length > 0) return
     const nowMs = this.#cluster.env.clock.monotonicMs()
@@ -174,7 +174,7 @@ export class Consumer {
     for (const [node, partitions] of groups) this.#fetch(node, partitions)
   }
 
-  /** Later again: after a failure nothing else would start the next try while `poll` waits. */
+  /** Schedules `#pump`, because after a failure nothing else would start the retry while `poll` waits. */
   #pumpLater(delayMs: number): void {
     this.#retry?.cancel()
     this.#retry = this.#cluster.env.timers.after(delayMs, () => this.#pump())
@@ -196,7 +196,7 @@ export class Consumer {
     this.#fetching.add(node.id)
     for (const progress of partitions) progress.fetching = true
     let waiting = partitions
-    /** False: it was given up before, and others have taken its place. */
+    /** Ends this fetch. Returns false if it was already abandoned for another leader, or if the consumer is closed. */
     const end = (): boolean => {
       if (waiting.length === 0) return false
       waiting = []
@@ -258,7 +258,7 @@ export class Consumer {
     }
   }
 
-  /** Turns `from` into offsets, all at once. */
+  /** Resolves the partitions' `from` positions to offsets, in one batch. */
   #resolve(partitions: readonly Progress[]): void {
     if (this.#resolving) return
     this.#resolving = true

@@ -1,4 +1,4 @@
-// One Fetch to one node, without a fetch session, and what its answer holds.
+// Sends one Fetch request to one node, without a fetch session, and decodes the response.
 
 import { crc32c } from '../../base/crc32c.ts'
 import type { NetAddress } from '../../env/network.ts'
@@ -15,9 +15,9 @@ export interface FetchedPartition {
   readonly errorCode: number
   readonly highWatermark: number
   readonly lastStableOffset: number
-  /** From the offset asked on, without control batches; under `read_committed` also without aborted records. */
+  /** The records from the requested offset on, without control batches and, under `read_committed`, without aborted records. */
   readonly records: readonly LogRecord[]
-  /** The offset after the last batch; undefined when none came. */
+  /** The offset after the last batch. Undefined if no batch was returned. */
   readonly next: number | undefined
 }
 
@@ -27,7 +27,7 @@ type Wanted = TopicPartition & { readonly offset: number }
 const FETCH_VERSION_MAX = 12
 const ANSWER_GRACE_MS = 10_000
 
-/** Throws KafkaError, RequestError; BadBatchError for a batch that is damaged. */
+/** Fetches and decodes records. Throws KafkaError, RequestError, or BadBatchError for a corrupt batch. */
 export async function fetchFrom(
   cluster: Cluster,
   at: { readonly node: NetAddress; readonly lane: RequestLane },
@@ -51,11 +51,11 @@ export interface FetchedBatches {
   readonly lastStableOffset: number
   /** Empty under `read_uncommitted`. */
   readonly aborted: readonly AbortedStart[]
-  /** Batches as they came; the last one may be cut. */
+  /** The raw record batches. The last one may be truncated. */
   readonly bytes: Uint8Array
 }
 
-/** By `keyOf`. `leaderEpoch` -1: whichever the leader has. Throws KafkaError, RequestError. */
+/** Fetches raw batches, keyed by `keyOf`. A `leaderEpoch` of -1 skips the epoch check. Throws KafkaError, RequestError. */
 export async function fetchBatches(
   cluster: Cluster,
   at: { readonly node: NetAddress; readonly lane: RequestLane },
@@ -103,8 +103,8 @@ export async function fetchBatches(
 }
 
 /**
- * The records from `offset` on. The bytes may begin with records before it, since batches come whole, and end in a
- * cut batch. They are copied out of the answer's frame only by whoever keeps them.
+ * Decodes the records from `offset` on. `bytes` may start with earlier records, because batches are returned whole, and may end in a
+ * truncated batch. The records are views of the response frame, so a caller that keeps them should copy them.
  */
 export function recordsFrom(
   bytes: Uint8Array,

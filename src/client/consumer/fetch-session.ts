@@ -1,5 +1,5 @@
-// An incremental fetch session with one node (KIP-227), by topic ids (KIP-516). Of thousands of partitions a request names only those
-// whose place has changed, and an answer only those that have something new. A topic that is created again is another one to it.
+// An incremental fetch session with one node (KIP-227), using topic ids (KIP-516). A request lists only the partitions whose position
+// has changed, and a response only those with new data. A recreated topic counts as a different topic.
 
 import type { NetAddress } from '../../env/network.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -19,33 +19,33 @@ export interface FetchPlace {
   readonly topic?: string
   readonly partition: number
   readonly offset: number
-  /** Of what was read before `offset`, so that the leader can tell where its log is another one; -1: not known. */
+  /** The epoch of the last batch read before `offset`, with which the leader detects log divergence. -1 if unknown. */
   readonly lastEpoch: number
-  /** Of the leader, as far as known; -1: whichever it has. */
+  /** The known leader epoch. -1 skips the epoch check. */
   readonly leaderEpoch: number
 }
 
 export interface FetchedPlace {
-  /** As it was asked for. */
+  /** The position that was requested. */
   readonly place: FetchPlace
   readonly errorCode: number
   readonly highWatermark: number
-  /** -1 with an error. */
+  /** The log start offset, or -1 on error. */
   readonly logStart: number
-  /** The leader's log has other records than what was read before: nothing was read. */
+  /** True if the leader's log diverges from the records read earlier. No records are returned then. */
   readonly isOther: boolean
-  /** With `isOther`: the logs differ from this offset on, at the latest. */
+  /** If `isOther` is true, the logs diverge at or before this offset. */
   readonly divergesAt?: number
-  /** The broker has checked the topic id. */
+  /** True if the partition was fetched by topic id, so the broker has checked the id. */
   readonly isById?: boolean
-  /** Batches as they came; the last one may be cut. */
+  /** The raw record batches. The last one may be truncated. */
   readonly bytes: Uint8Array
 }
 
 export interface SessionAnswer {
-  /** Those that are not here had nothing new. */
+  /** Partitions without new data are omitted. */
   readonly partitions: readonly FetchedPlace[]
-  /** A quota was used up, so it says nothing of any partition. */
+  /** True if a quota was exceeded, in which case the response says nothing about any partition. */
   readonly isThrottled: boolean
 }
 
@@ -64,10 +64,10 @@ const OVER: readonly number[] = [
 export class FetchSession {
   readonly #cluster: Cluster
   readonly #at: { readonly node: NetAddress; readonly lane: RequestLane }
-  /** 0: there is none. */
+  /** The session id, or 0 if there is no session. */
   #id = 0
   #epoch = 0
-  /** What the node knows, by `placeKey`. */
+  /** The positions that the broker's session holds, keyed by `placeKey`. */
   #told = new Map<string, FetchPlace>()
 
   constructor(cluster: Cluster, at: { readonly node: NetAddress; readonly lane: RequestLane }) {
@@ -75,14 +75,14 @@ export class FetchSession {
     this.#at = at
   }
 
-  /** `places` by `placeKey`: all that are wanted from here on. One at a time. Throws KafkaError, RequestError. */
+  /** `places` is the full set of partitions to fetch, keyed by `placeKey`. Calls must not overlap. Throws KafkaError, RequestError. */
   async fetch(places: ReadonlyMap<string, FetchPlace>, limits: FetchLimits): Promise<SessionAnswer> {
     try {
       return await this.#fetch(places, limits)
     } catch (error) {
       const hadSession = this.#id !== 0
       this.#forget()
-      // The node needed the slot, or has started anew.
+      // The broker evicted the session or restarted, so retry with a full fetch.
       const isOver = hadSession && error instanceof KafkaError && OVER.includes(error.code)
       if (!isOver) throw error
       return this.#fetch(places, limits)
@@ -100,7 +100,7 @@ export class FetchSession {
     }
     const changed = [...places].filter(([key, place]) => !isSamePlace(this.#told.get(key), place))
     const gone = [...this.#told].filter(([key]) => !places.has(key))
-    // Where the answer does not come, the session is forgotten.
+    // It is safe to update before sending, because the session is discarded if the request fails.
     for (const [key, place] of changed) this.#told.set(key, place)
     for (const [key] of gone) this.#told.delete(key)
     const answer = await connection.request(fetch, () => this.#request(changed, gone, limits), {

@@ -1,6 +1,5 @@
-// The consumer that shares a topic's partitions with the other members of its group and remembers, in the group's
-// committed offsets, how far it came: at least once, since it commits after the records were handed out and the next
-// `poll` was called.
+// A consumer group member that reads its assigned partitions and commits its progress. Delivery is at least once, because records are
+// committed only after `poll` has returned them and is called again.
 
 import { ClientError, isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
@@ -20,11 +19,11 @@ export interface GroupConsumerOptions extends GroupMemberOptions {
   readonly pattern?: string
   /** Under `consumer`: `uniform` or `range`. */
   readonly assignor?: string
-  /** Where to start in a partition without a committed offset, or with one that the log does not have any more. */
+  /** Where to start in a partition whose committed offset is missing or out of range. */
   readonly startAt: 'beginning' | 'end'
-  /** How often `poll` commits what earlier polls handed out; undefined: only `commit` and `close` do. */
+  /** How often `poll` commits the records that earlier polls returned. If undefined, only explicit `commit` calls do. */
   readonly autoCommitMs: number | undefined
-  /** metadata.max.age.ms: how often it looks whether the topics have more partitions, or are there at all. */
+  /** metadata.max.age.ms: how often the consumer checks whether the topics exist or have new partitions. */
   readonly metadataMs: number
   readonly consumer?: Partial<ConsumerOptions>
 }
@@ -48,15 +47,15 @@ export class GroupConsumer {
   readonly #options: GroupConsumerOptions
   readonly #consumer: Consumer
   readonly #member: Membership
-  /** The partitions that the member owns, with the ids of their topics where the protocol has them. */
+  /** The partitions that the member owns, with their topic ids if the protocol provides them. */
   #owned = new Map<string, TopicPartition & { readonly topicId?: string }>()
   /** Owned partitions whose committed offsets are still to be fetched. */
   #unpositioned: readonly TopicPartition[] = []
-  /** As last committed or fetched, so that nothing is committed twice. */
+  /** The offsets last committed or fetched, so that unchanged offsets are not committed again. */
   readonly #committed = new Map<string, number>()
   #nextCommitMs = 0
   #nextLookMs = 0
-  /** What was shared out: partitions by topic. */
+  /** The topics' partition counts at the last join, as text, for detecting changes. */
   #partitions = ''
   #closed = false
 
@@ -74,7 +73,7 @@ export class GroupConsumer {
         : new HeartbeatMember(cluster, { ...this.#options, kind: 'consumer' }, wakeUp)
   }
 
-  /** The partitions that it reads. Empty while a classic group rebalances, and after the member was fenced. */
+  /** The assigned partitions. Empty while a classic group rebalances, and after the member was fenced. */
   get assignment(): TopicPartition[] {
     return this.#member.isStable || this.#member.keepsPartitions ? this.#consumer.assignment : []
   }
@@ -84,7 +83,7 @@ export class GroupConsumer {
     return this.#member.isStable && this.#unpositioned.length === 0
   }
 
-  /** After a `poll`: an open transaction has offsets for one of the new partitions, so they cannot be read yet. */
+  /** True after a `poll` if a new partition cannot be read yet because an open transaction has pending offsets for it. */
   get hasPendingOffsets(): boolean {
     return this.#member.isStable && this.#unpositioned.length > 0
   }
@@ -94,7 +93,7 @@ export class GroupConsumer {
     return this.#member.committer.generationId
   }
 
-  /** For `TransactionalProducer.sendOffsets`. */
+  /** The member's identity, for `TransactionalProducer.sendOffsets`. */
   get committer(): OffsetCommitter {
     return this.#member.committer
   }
@@ -103,14 +102,14 @@ export class GroupConsumer {
     return this.#member.memberId
   }
 
-  /** The offset after the last record handed out, or where it will start once known. */
+  /** The offset after the last record returned, or the start offset if none has been. Undefined until that is known. */
   position(partition: TopicPartition): number | undefined {
     return this.#consumer.position(partition)
   }
 
   /**
-   * The next records. Joins the group first where need be, which takes as long as the group takes. What earlier polls
-   * handed out counts as done. Throws as `Consumer.poll`, and what joining and committing end in.
+   * Returns the next records. Joins the group first if necessary, which can take a whole rebalance. Records from earlier polls count
+   * as processed. Throws like `Consumer.poll`, and also errors from joining and committing.
    */
   async poll(waitMs: number): Promise<ConsumedRecord[]> {
     if (this.#closed) throw new ClientError('closed', 'the consumer is closed')
@@ -132,21 +131,18 @@ export class GroupConsumer {
     return this.#consumer.consumed()
   }
 
-  /** After an aborted transaction: the next `poll` resumes every partition at its committed offset. */
+  /** Makes the next `poll` resume every partition at its committed offset, as needed after an aborted transaction. */
   rewind(): void {
     this.#consumer.assign([])
     this.#unpositioned = [...this.#owned.values()]
   }
 
-  /** What `commit` would write now. */
+  /** The offsets that `commit` would write now. */
   uncommitted(): CommittedOffset[] {
     return this.#consumer.consumed().filter((position) => this.#committed.get(keyOf(position)) !== position.offset)
   }
 
-  /**
-   * Commits the positions of what was handed out. Throws KafkaError; after a rebalance the records may come again
-   * elsewhere.
-   */
+  /** Commits the positions after the returned records. Throws KafkaError. After a rebalance, another member may get the records again. */
   async commit(positions: readonly CommittedOffset[] = this.#consumer.consumed()): Promise<void> {
     const changed = positions.filter((position) => this.#committed.get(keyOf(position)) !== position.offset)
     if (changed.length === 0) return
@@ -154,7 +150,7 @@ export class GroupConsumer {
     const { requestTimeoutMs, env } = this.#cluster
     const isRetriable = (error: unknown): boolean => {
       this.#member.noteError(error)
-      // The response to a heartbeat, with the new epoch, is on its way.
+      // Retry a stale member epoch, because a heartbeat response with the new epoch is on its way.
       return isStaleEpoch(error)
     }
     await retry(env, { delay: RETRY_MS, attemptsMax: STALE_EPOCH_TRIES, isRetriable }, () =>
@@ -163,7 +159,7 @@ export class GroupConsumer {
     for (const position of changed) this.#committed.set(keyOf(position), position.offset)
   }
 
-  /** Commits if it commits by itself, leaves the group, and stops. */
+  /** Commits if auto-commit is enabled, leaves the group, and stops. */
   async close(): Promise<void> {
     if (this.#closed) return
     this.#closed = true
@@ -171,24 +167,21 @@ export class GroupConsumer {
       if (this.#options.autoCommitMs !== undefined) await this.tryCommit()
       await this.#member.leave()
     } catch (error) {
-      // Leaving is a courtesy: without it the group finds out when the session times out.
+      // Leaving is best effort: otherwise the coordinator removes the member when its session times out.
       if (!isTransient(error)) throw error
     } finally {
       this.abort()
     }
   }
 
-  /** Stops without a word to the group, which finds out when the session times out. */
+  /** Stops without leaving the group. The coordinator removes the member when its session times out. */
   abort(): void {
     this.#closed = true
     this.#member.stop()
     this.#consumer.close()
   }
 
-  /**
-   * As `commit`, where failing for a passing reason, or because the group rebalances, is no harm: the records come
-   * again.
-   */
+  /** Like `commit`, but ignores transient errors and errors caused by a rebalance. The records are then delivered again. */
   async tryCommit(positions?: readonly CommittedOffset[]): Promise<void> {
     if (this.#member.memberId === '') return
     try {
@@ -198,7 +191,7 @@ export class GroupConsumer {
     }
   }
 
-  /** In a classic group the members watch for new partitions; the first to see one starts a rebalance. */
+  /** Checks for new partitions. In a classic group the members do this, and the first to see one triggers a rebalance. */
   async #look(): Promise<void> {
     const member = this.#member
     if (!(member instanceof GroupMember)) return
@@ -228,7 +221,7 @@ export class GroupConsumer {
     this.#own(await this.#member.join())
   }
 
-  /** A partition that stays keeps its position and its fetches. */
+  /** Applies a new assignment. A partition that stays assigned keeps its position and its fetches. */
   #own(partitions: Awaited<ReturnType<Membership['join']>>): void {
     const before = this.#owned
     this.#owned = new Map(partitions.map((one) => [keyOf(one), one]))
@@ -241,7 +234,7 @@ export class GroupConsumer {
     this.#unpositioned = partitions.filter((one) => !kept.has(keyOf(one)))
   }
 
-  /** Leaves `#unpositioned` as it is while an open transaction has offsets for one of them. */
+  /** Seeks the new partitions to their committed offsets. Does nothing while an open transaction has pending offsets for one of them. */
   async #position(): Promise<void> {
     const { groupId, startAt } = this.#options
     const partitions = this.#unpositioned

@@ -1,5 +1,5 @@
-// One member of a classic consumer group: join, assign if it leads, sync, heartbeat, leave. It holds the membership;
-// what to do with the partitions is the group consumer's.
+// A member of a classic consumer group: it joins, computes the assignment if it is the leader, syncs, heartbeats and leaves.
+// `GroupConsumer` reads the assigned partitions.
 
 import type { Timer } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -20,7 +20,7 @@ import { assignRanges } from './range-assignor.ts'
 export interface GroupMemberOptions {
   readonly groupId: string
   readonly topics: readonly string[]
-  /** Static membership (KIP-345), when given. */
+  /** Enables static membership (KIP-345). */
   readonly groupInstanceId?: string
   readonly sessionTimeoutMs: number
   readonly rebalanceTimeoutMs: number
@@ -30,7 +30,7 @@ export interface GroupMemberOptions {
 const PROTOCOL_TYPE = 'consumer'
 const PROTOCOL = 'range'
 const PROTOCOL_VERSION = 0
-/** Since it, a leaving member is named in a list. */
+/** The first LeaveGroup version that takes a list of members. */
 const LEAVE_BATCHED_SINCE = 3
 const JOIN_GRACE_MS = 5000
 
@@ -42,7 +42,7 @@ export class GroupMember implements Membership {
   readonly coordinator: Coordinator
   readonly #cluster: Cluster
   readonly #options: GroupMemberOptions
-  /** Called when the membership ended or a rebalance began: time to join again. */
+  /** Called when the membership has ended or a rebalance has begun, so that the owner calls `join` again. */
   readonly #onRebalance: () => void
   readonly #lane: RequestLane
   #memberId = ''
@@ -58,7 +58,7 @@ export class GroupMember implements Membership {
     this.#onRebalance = onRebalance
   }
 
-  /** False before the first join and from the moment that the group rebalances. */
+  /** False before the first join, and from the start of a rebalance until the next join. */
   get isStable(): boolean {
     return this.#joined
   }
@@ -67,7 +67,7 @@ export class GroupMember implements Membership {
     return this.#memberId
   }
 
-  /** As whom to commit. */
+  /** The identity to use for offset commits. */
   get committer(): OffsetCommitter {
     return {
       generationId: this.#generationId,
@@ -76,7 +76,7 @@ export class GroupMember implements Membership {
     }
   }
 
-  /** Joins, or joins again; resolves with the partitions assigned, when the whole group has settled. Throws KafkaError. */
+  /** Joins or rejoins the group, and returns the assigned partitions once the rebalance is complete. Throws KafkaError. */
   async join(): Promise<TopicPartition[]> {
     const timeoutMs = this.#options.rebalanceTimeoutMs + this.#options.sessionTimeoutMs
     const assigned = await this.coordinator.call({ timeoutMs }, async () => {
@@ -92,14 +92,14 @@ export class GroupMember implements Membership {
     return assigned
   }
 
-  /** An answer to a commit or a heartbeat said that the membership is not what it was. */
+  /** Handles the error of a commit or heartbeat, which may show that the member has to rejoin. */
   noteError(error: unknown): void {
     if (!(error instanceof KafkaError)) return
     this.#forgetIfGone(error)
     if (isMembershipError(error.code)) this.rejoin()
   }
 
-  /** The topics have other partitions than when they were shared out: the next `join` shares them out anew. */
+  /** Marks the member as needing to rejoin, as when partition counts have changed. The next `join` triggers a rebalance. */
   rejoin(): void {
     if (!this.#joined) return
     this.#joined = false
@@ -122,7 +122,7 @@ export class GroupMember implements Membership {
     throwIfError(answer.errorCode, `leave group ${groupId}`)
   }
 
-  /** Stops for good, without leaving. */
+  /** Stops permanently, without leaving the group. */
   stop(): void {
     this.#heartbeat?.cancel()
     this.#joined = false
@@ -236,7 +236,7 @@ export class GroupMember implements Membership {
     }
   }
 
-  /** In a rebalance the generation still stands for a last commit; only an unknown member id is worth nothing. */
+  /** Clears the member id only on UNKNOWN_MEMBER_ID. During a rebalance, the generation is still valid for a last commit. */
   #forgetIfGone(error: unknown): void {
     if (!(error instanceof KafkaError)) return
     if (error.code === ErrorCode.UNKNOWN_MEMBER_ID) this.#memberId = ''
@@ -251,7 +251,10 @@ function isMembershipError(code: number): boolean {
   )
 }
 
-/** While joining, having to start over is no failure; nor is it that a late answer to a heartbeat took the new member id away. */
+/**
+ * Makes membership errors during a join retriable: the join may have to restart, or a late heartbeat response may have cleared the
+ * new member id.
+ */
 function asTransient(error: unknown): unknown {
   if (!(error instanceof KafkaError)) return error
   if (!isMembershipError(error.code) && error.code !== ErrorCode.MEMBER_ID_REQUIRED) return error

@@ -9,17 +9,17 @@ import { byTopic, type TopicPartition } from '../partition-offsets.ts'
 export type CommittedOffset = TopicPartition & { readonly offset: number }
 
 export interface FetchedOffset extends CommittedOffset {
-  /** What the committer noted beside it. */
+  /** The metadata string that was committed with the offset. */
   readonly metadata: string | null
 }
 
 /** Later versions name topics by id only. */
 const VERSION_MAX = 9
-/** Since it, several groups are asked for at once. */
+/** The first OffsetFetch version that takes several groups in one request. */
 const FETCH_BATCHED_SINCE = 8
 const REQUIRE_STABLE_SINCE = 7
 
-/** Who commits: a member of a generation, or nobody in particular for a group without members. */
+/** The identity in an offset commit: a member and its generation, or `NO_MEMBER` for a group without members. */
 export interface OffsetCommitter {
   readonly generationId: number
   readonly memberId: string
@@ -29,8 +29,8 @@ export interface OffsetCommitter {
 export const NO_MEMBER: OffsetCommitter = { generationId: -1, memberId: '', groupInstanceId: null }
 
 /**
- * `partitions` null: all that the group has committed. Those without a committed offset are left out. With `requireStable` it
- * throws UNSTABLE_OFFSET_COMMIT at once while an open transaction has offsets for one of them (KIP-447).
+ * Fetches committed offsets, for all partitions if `partitions` is null. Partitions without one are omitted. With `requireStable`,
+ * throws UNSTABLE_OFFSET_COMMIT without retrying while an open transaction has pending offsets for one of them (KIP-447).
  */
 export function fetchCommitted(
   coordinator: Coordinator,

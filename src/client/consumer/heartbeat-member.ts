@@ -39,7 +39,7 @@ interface PartitionsById {
 }
 
 const Epoch = { JOIN: 0, LEAVE: -1, LEAVE_STATIC: -2 } as const
-/** Far below a session timeout, so that a frozen coordinator is given up in time to reach its successor. */
+/** Far below the session timeout, so that the member abandons a frozen coordinator in time to reach its successor. */
 const HEARTBEAT_TIMEOUT_MS = 5000
 
 export class HeartbeatMember implements Membership {
@@ -50,12 +50,12 @@ export class HeartbeatMember implements Membership {
   /** Called when `isStable` becomes false. */
   readonly #onChange: () => void
   readonly #lane: RequestLane
-  /** After fencing it keeps its value until `join`, so that commits for lost partitions fail. */
+  /** The member epoch. After fencing it keeps its value until `join`, so that commits for lost partitions fail. */
   #epoch: number = Epoch.JOIN
   #isMember = false
   readonly #stop = new AbortController()
   #intervalMs = 0
-  /** The coordinator may have missed a request, so the next one repeats every field. */
+  /** True if the coordinator may have missed a request, so that the next heartbeat must include every field. */
   #sendsAll = true
   #assigned: readonly PartitionsById[] = []
   /** The part of `#assigned` whose topic names are known. */
@@ -90,7 +90,7 @@ export class HeartbeatMember implements Membership {
     return { generationId: this.#epoch, memberId: this.memberId, groupInstanceId }
   }
 
-  /** Throws KafkaError, also one that a heartbeat met in the background. */
+  /** Throws KafkaError, including one from an earlier background heartbeat. */
   async join(): Promise<readonly OwnedPartition[]> {
     if (!this.#isMember) await this.#enter()
     if (this.#owned !== this.#target) this.#due.resolve()
@@ -176,7 +176,7 @@ export class HeartbeatMember implements Membership {
     this.#epoch = response.memberEpoch
     this.#intervalMs = response.heartbeatIntervalMs
     if (response.assignment !== null) this.#assigned = response.assignment.topicPartitions
-    // At once, so that `isStable` is false from the moment that the new epoch is visible.
+    // Update the target before any await, so that `isStable` is false as soon as the new epoch is visible.
     this.#updateTarget()
     if (this.#assigned.every(({ topicId }) => this.#topicNames.has(topicId))) return
     const { topics, pattern } = this.#options
@@ -253,7 +253,7 @@ function isSameAssignment(a: readonly OwnedPartition[], b: readonly OwnedPartiti
   return a.length === b.length && b.every((one) => keys.has(`${one.topicId} ${one.partition}`))
 }
 
-/** The group may also have been deleted after the member's session timed out. */
+/** GROUP_ID_NOT_FOUND counts as fenced, because the group may have been deleted after the member's session timed out. */
 function isFenced(error: unknown): boolean {
   if (!(error instanceof KafkaError)) return false
   const { FENCED_MEMBER_EPOCH, UNKNOWN_MEMBER_ID, GROUP_ID_NOT_FOUND } = ErrorCode

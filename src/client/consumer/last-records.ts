@@ -1,18 +1,19 @@
-// Finds where the last records of partitions begin. Markers and aborted records take offsets too, so that may be far below the end.
+// Finds the offset at which a partition's last N records begin. It may be far below end - N, because markers and aborted records use
+// offsets too.
 
 import type { Cluster } from '../cluster.ts'
 import type { Isolation } from './consumer-options.ts'
 import { findOffsets, lagBehind, type TopicPartition } from '../partition-offsets.ts'
 
 interface Search extends TopicPartition {
-  /** The result lies between the two, inclusive. */
+  /** The result is between `low` and `high`, inclusive. */
   low: number
   high: number
   /** How far below `high` to look next. It doubles, so that the search stays near the end of the log. */
   step: number
 }
 
-/** For each partition, the highest offset with `count` records from there on, or else the log start offset. Throws as `findOffsets`. */
+/** For each partition, the highest offset that is followed by `count` records, or else the log start offset. Throws like `findOffsets`. */
 export async function offsetsOfLast(
   cluster: Cluster,
   partitions: readonly TopicPartition[],

@@ -16,7 +16,7 @@ interface Tail extends TopicPartition {
 
 const POLL_MS = 200
 
-/** As `offsetsOfLast`, but aborted records count. Throws as `findOffsets` and `Consumer.poll`. */
+/** Like `offsetsOfLast`, but counts aborted records. Throws like `findOffsets` and `Consumer.poll`. */
 export async function offsetsOfLastUncommitted(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
@@ -27,13 +27,13 @@ export async function offsetsOfLastUncommitted(
     partitions.map((one) => ({ ...one, at: 'end' })),
   )
   if (count === 0) return ends.map(({ offset }) => offset)
-  // The results are not below these.
+  // Lower bounds for the results.
   const lows = await offsetsOfLast(cluster, partitions, count, 'read_uncommitted')
   const found = new Map<string, number>()
   let open = ends
     .map(({ topic, partition, offset }, i) => ({ topic, partition, low: lows[i]!, end: offset }))
     .filter(({ low, end }) => end - low > count)
-  // A growing span, so that a large aborted transaction is not read whole.
+  // Read a growing span, to avoid reading all of a large aborted transaction.
   for (let span = 2 * count; open.length > 0; span *= 4) {
     const tails = open.map((one) => ({ ...one, from: Math.max(one.low, one.end - span) }))
     const offsets = await recordOffsetsIn(cluster, tails)
@@ -46,7 +46,7 @@ export async function offsetsOfLastUncommitted(
   return partitions.map((one, i) => found.get(keyOf(one)) ?? lows[i]!)
 }
 
-/** By `keyOf`, ascending. */
+/** Reads the tails and returns their record offsets in ascending order, keyed by `keyOf`. */
 async function recordOffsetsIn(
   cluster: Cluster,
   tails: readonly Tail[],

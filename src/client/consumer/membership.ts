@@ -6,19 +6,19 @@ import type { TopicPartition } from '../partition-offsets.ts'
 
 export interface Membership {
   readonly coordinator: Coordinator
-  /** Empty while a classic member has none. */
+  /** Empty until a classic member has been assigned an id. */
   readonly memberId: string
   readonly committer: OffsetCommitter
   /** False while `join` has to be called. */
   readonly isStable: boolean
-  /** Whether the member still owns its partitions, up to the moment that `join` returns others. */
+  /** Whether the member keeps its partitions during a rebalance, until `join` returns a new assignment. */
   readonly keepsPartitions: boolean
   /** Joins the group if necessary, and resolves with the partitions that the member owns from then on. */
   join(): Promise<readonly (TopicPartition & { readonly topicId?: string })[]>
-  /** Takes note of the error of an offset commit, which may show that the membership has changed. */
+  /** Handles the error of an offset commit, which may show that the membership has changed. */
   noteError(error: unknown): void
   /** Leaves at once, so that the other members need not wait for the session timeout. */
   leave(): Promise<void>
-  /** Stops for good, without leaving. */
+  /** Stops permanently, without leaving the group. */
   stop(): void
 }

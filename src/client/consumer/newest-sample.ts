@@ -9,12 +9,12 @@ const PARTITIONS_MAX = 16
 const OFFSETS_MAX = 10
 /** The bit of the ACL operation Read among a topic's authorized operations. */
 const MAY_READ = 1 << 3
-/** Long enough for records that are there; offsets without any may be markers, or compacted. */
+/** Long enough to fetch existing records. The poll may return none if the offsets are markers or were compacted away. */
 const POLL_MS = 500
 
 /**
- * From one partition. Empty if the topic is missing or empty, or if the user may not read it, which is asked first so that no denial is
- * logged. Throws as `findOffsets`.
+ * Reads the newest records of one partition. Returns none if the topic is missing or empty, or if the user may not read it, which is
+ * checked first so that the broker logs no denial. Throws like `findOffsets`.
  */
 export async function sampleOfNewest(cluster: Cluster, topic: string, timeoutMs: number): Promise<ConsumedRecord[]> {
   const { topics } = await (

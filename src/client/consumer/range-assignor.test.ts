@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { assignRanges } from './range-assignor.ts'
 
-test('consecutive ranges, the first members get the rest', () => {
+test('members get consecutive ranges, and the first members get the remainder', () => {
   const members = ['c', 'a', 'b'].map((memberId) => ({ memberId, topics: ['t', 'u'] }))
   const assignment = assignRanges(
     members,
@@ -25,7 +25,7 @@ test('consecutive ranges, the first members get the rest', () => {
   assert.deepEqual(assignment.get('c'), [{ topic: 't', partitions: [3] }])
 })
 
-test('every partition that someone subscribes to has one owner, who subscribes to it', () => {
+test('every partition of a subscribed topic has exactly one owner, which subscribes to it', () => {
   const topic = fc.constantFrom('t', 'u', 'v')
   const members = fc.uniqueArray(fc.record({ memberId: fc.string({ minLength: 1 }), topics: fc.uniqueArray(topic) }), {
     selector: ({ memberId }) => memberId,

@@ -1,5 +1,5 @@
-// Kafka's range assignor (`RangeAssignor`): per topic, the members that subscribe to it, sorted by id, get runs of
-// consecutive partitions; the first ones get one more where it does not come out even.
+// Kafka's `RangeAssignor`: for each topic, the subscribed members, sorted by id, get ranges of consecutive partitions. If the
+// partitions do not divide evenly, the first members get one more.
 
 export interface Subscription {
   readonly memberId: string
@@ -11,7 +11,7 @@ export interface TopicPartitions {
   readonly partitions: readonly number[]
 }
 
-/** `partitions`: how many each topic has; topics it leaves out are assigned to no one. One entry per member comes back. */
+/** `partitions` holds each topic's partition count, and topics that it omits are not assigned. Returns one entry per member. */
 export function assignRanges(
   members: readonly Subscription[],
   partitions: ReadonlyMap<string, number>,

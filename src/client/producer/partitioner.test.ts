@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { murmur2, partitionOfKey, StickyPartitioner } from './partitioner.ts'
 
-test('murmur2 gives what Kafka gives', () => {
+test("murmur2 matches Kafka's values", () => {
   const hash = (text: string): number => murmur2(new TextEncoder().encode(text))
   assert.equal(hash('21'), -973932308)
   assert.equal(hash('foobar'), -790332482)
@@ -15,14 +15,14 @@ test('murmur2 gives what Kafka gives', () => {
   assert.equal(hash('abc'), 479470107)
 })
 
-test('a negative hash still names a partition', () => {
+test('a negative hash still maps to a valid partition', () => {
   for (const key of ['21', 'foobar', 'abc', '']) {
     const partition = partitionOfKey(new TextEncoder().encode(key), 7)
     assert.ok(partition >= 0 && partition < 7)
   }
 })
 
-test('the sticky choice stays until its batch is done, and leaves partitions that are not available', () => {
+test('the sticky partition is kept until its batch is done, and unavailable partitions are avoided', () => {
   const sticky = new StickyPartitioner(new Simulation(1).host('a').boot().random)
   const all = Array.from({ length: 50 }, (_, i) => i)
   const first = sticky.choose('t', all)

@@ -1,5 +1,5 @@
-// Which partition a record goes to, as Kafka's Java client decides it: murmur2 of the key, so that every client sends
-// a key to the same partition; without a key, one partition at a time, changed with every batch (KIP-480).
+// Chooses a record's partition as Kafka's Java client does. Keys are hashed with murmur2, so that all clients send a key to the same
+// partition. Records without a key stick to one partition per batch (KIP-480).
 
 import type { Random } from '../../env/env.ts'
 
@@ -24,12 +24,12 @@ export function murmur2(bytes: Uint8Array): number {
   return hash ^ (hash >>> 15)
 }
 
-/** `partitions` is how many the topic has. */
+/** `partitions` is the topic's partition count. */
 export function partitionOfKey(key: Uint8Array, partitions: number): number {
   return (murmur2(key) & 0x7fff_ffff) % partitions
 }
 
-/** Chooses for records without a key. */
+/** Chooses the partition for records without a key (KIP-480). */
 export class StickyPartitioner {
   readonly #random: Random
   readonly #current = new Map<string, number>()
@@ -38,14 +38,14 @@ export class StickyPartitioner {
     this.#random = random
   }
 
-  /** `available`: the partitions that have a leader, or all of them when none has; not empty. */
+  /** `available` lists the partitions that have a leader, or all partitions if none has. It must not be empty. */
   choose(topic: string, available: readonly number[]): number {
     const current = this.#current.get(topic)
     if (current !== undefined && available.includes(current)) return current
     return this.#move(topic, available)
   }
 
-  /** A batch of the partition is full, was sent, or has to wait: the next records go elsewhere. */
+  /** Unsticks the partition because its batch is full, was sent or has to wait. The next record chooses again. */
   leave(topic: string, partition: number): void {
     if (this.#current.get(topic) === partition) this.#current.delete(topic)
   }

@@ -1,5 +1,4 @@
-// One batch of a producer on its way: the records of one partition that are sent, retried, acknowledged or given up
-// together.
+// A producer's batch: the records of one partition that are sent, retried, acknowledged or failed together.
 
 import type { ErrorName } from '../../protocol/error-codes.ts'
 import { NO_SEQUENCE } from '../../records/batch-header.ts'
@@ -7,19 +6,19 @@ import { BatchBuilder, type BatchOptions, type NewRecord } from '../../records/b
 import { recordsOf } from '../../records/read.ts'
 import { setProducer } from '../../records/rewrite.ts'
 
-/** What became of one record. */
+/** The result of one acknowledged record. */
 export interface Produced {
   readonly topic: string
   readonly partition: number
-  /** -1 where the broker does not say: acks=0, or a duplicate that it no longer remembers. */
+  /** -1 if the broker does not report it: with acks=0, or for a duplicate whose offset it no longer remembers. */
   readonly offset: number
-  /** The broker's under LogAppendTime, else the record's own. */
+  /** The broker's timestamp under LogAppendTime, and otherwise the record's own. */
   readonly timestampMs: number
 }
 
 /**
- * A record that was not acknowledged. `refused`: it is certainly not in the log, and won't be. `unknown`: it may be
- * in the log, or still get there.
+ * The error for a record that was not acknowledged. With `refused`, the record is certainly not in the log and never will be. With
+ * `unknown`, it may be in the log or may still be appended.
  */
 export class ProduceError extends Error {
   override readonly name = 'ProduceError'
@@ -32,7 +31,7 @@ export class ProduceError extends Error {
   }
 }
 
-/** A producer id and epoch. A new object for every one obtained: batches compare it by identity. */
+/** A producer id and epoch. Each one obtained is a new object, because batches compare it by reference. */
 export interface ProducerIdentity {
   readonly producerId: number
   readonly producerEpoch: number
@@ -44,26 +43,26 @@ interface Waiting {
   reject(error: ProduceError): void
 }
 
-/** More than a batch ever has: ordinals of parts lie between those of whole batches. */
+/** Exceeds any batch's record count, so that the parts of a split batch get ordinals between those of whole batches. */
 const RECORDS_MAX = 2 ** 24
 
 export class ProduceBatch {
   readonly topic: string
   readonly partition: number
-  /** Orders the batches of one producer. */
+  /** The batch's position in the producer's send order. */
   readonly ordinal: number
-  /** On the monotonic clock. */
+  /** The creation time, on the monotonic clock. */
   readonly createdMs: number
   readonly deadlineMs: number
-  /** Times it was sent. */
+  /** The number of times that the batch was sent. */
   attempts = 0
-  /** An attempt may have written it. */
+  /** True if an earlier attempt may have written the batch. */
   uncertain = false
   /** Why the last attempt failed. */
   lastFault: string | undefined
-  /** Whose sequence it carries. */
+  /** The producer id and epoch under which the batch got its sequence number. */
   identity: ProducerIdentity | undefined
-  /** -1 without one. */
+  /** -1 until a sequence number is assigned. */
   baseSequence = NO_SEQUENCE
   #builder: BatchBuilder | undefined = new BatchBuilder()
   #bytes: Uint8Array | undefined
@@ -88,12 +87,12 @@ export class ProduceBatch {
     return this.#waiting.length
   }
 
-  /** As sent, or as it would be without compression while it is still open. */
+  /** The batch's size as sent, or its uncompressed size while it is still open. */
   get bytes(): number {
     return this.#bytes?.length ?? this.#builder?.bytes ?? 0
   }
 
-  /** What the record would add. */
+  /** The number of bytes that the record would add to the batch. */
   sizeOf(record: NewRecord): number {
     return this.#builder?.sizeOf(record) ?? 0
   }
@@ -110,7 +109,7 @@ export class ProduceBatch {
     this.#builder = undefined
   }
 
-  /** Gives it the sequence; only while no attempt is uncertain. It must be sealed. */
+  /** Assigns the producer id, epoch and base sequence. The batch must be sealed and must not be `uncertain`. */
   stamp(identity: ProducerIdentity, baseSequence: number): void {
     this.identity = identity
     this.baseSequence = baseSequence
@@ -122,7 +121,7 @@ export class ProduceBatch {
     return this.#bytes
   }
 
-  /** The same records in two batches, to be sent in its place: the topic takes none as large as this one. It must be sealed. */
+  /** Splits a sealed batch that is too large for the topic into two batches that replace it. */
   split(): ProduceBatch[] {
     const half = Math.ceil(this.count / 2)
     const parts = [0, half].map((from) => {
@@ -153,7 +152,7 @@ export class ProduceBatch {
     })
   }
 
-  /** `refused` holds only if no attempt is uncertain. */
+  /** Rejects the batch's records, with the outcome `unknown` if any attempt may have written them, and otherwise `refused`. */
   fail(message: string, error?: ErrorName): void {
     if (this.#settled) return
     this.#settled = true

@@ -1,30 +1,30 @@
-// The batches of one partition in a producer: what is filling, what waits, what is in flight, and which may go next,
-// so that order holds across failures. In short: up to five batches in flight; after a failure nothing new goes until
-// all of them are settled, then the failed ones again one by one, each with the sequence it had.
+// A producer's queue for one partition: the open batch, the ready ones and those in flight. It preserves order across failures. Up to
+// five batches are in flight. After a failure, nothing new is sent until all of them have settled, and the failed ones are then
+// retried one by one with their original sequence numbers.
 
 import { lastOffsetDeltaAt, sequencePlus } from '../../records/batch-header.ts'
 import type { ProduceBatch, ProducerIdentity } from './produce-batch.ts'
 
-/** The broker remembers five batches of a producer per partition; more in flight could not be told from duplicates. */
+/** The broker remembers a producer's last five batches per partition, so it could not detect duplicates among more. */
 const IN_FLIGHT_MAX = 5
 
 export class ProduceQueue {
   readonly topic: string
   readonly partition: number
   readonly #inFlightMax: number
-  /** The one that takes records. */
+  /** The batch that currently accepts records. */
   open: ProduceBatch | undefined
-  /** Nothing is sent before, after a failure; on the monotonic clock. */
+  /** The monotonic time before which nothing is sent, as backoff after a failure. */
   retryAtMs = 0
-  /** Less than what the topic refused as too large. */
+  /** The batch size limit, lowered after the broker rejects a batch as too large. */
   batchBytesMax = Infinity
-  /** Ascending in ordinal. */
+  /** The closed batches that wait to be sent, in ascending order of ordinal. */
   #ready: ProduceBatch[] = []
   #inFlight: ProduceBatch[] = []
   #identity: ProducerIdentity | undefined
   #nextSequence = 0
 
-  /** Without sequences, a batch that overtook a failed one could not be told: then one goes at a time. */
+  /** Without idempotence only one batch is in flight, because the broker could not detect one that overtook a failed batch. */
   constructor(topic: string, partition: number, options: { readonly idempotent: boolean }) {
     this.topic = topic
     this.partition = partition
@@ -35,7 +35,7 @@ export class ProduceQueue {
     return this.open === undefined && this.#ready.length === 0 && this.#inFlight.length === 0
   }
 
-  /** The open batch takes no more records. */
+  /** Closes the open batch and queues it for sending. */
   closeOpen(): void {
     if (this.open === undefined) return
     this.#ready.push(this.open)
@@ -43,8 +43,8 @@ export class ProduceQueue {
   }
 
   /**
-   * What becomes of the open batch, once it has lingered: where it could not be sent now it goes on taking records, so that
-   * batches grow with the time that answers take, instead of queueing up.
+   * Decides whether the open batch is sent once its linger time has passed, and returns undefined before that. If it cannot be sent
+   * now, it stays open, so that batches grow with response latency instead of queueing up.
    */
   dueOpen(nowMs: number, lingerMs: number): 'goes' | 'waits' | undefined {
     if (this.open === undefined || this.open.createdMs + lingerMs > nowMs) return undefined
@@ -60,18 +60,18 @@ export class ProduceQueue {
   #hasPlace(head: ProduceBatch, nowMs: number): boolean {
     if (nowMs < this.retryAtMs) return false
     if (this.#inFlight.length >= this.#inFlightMax) return false
-    // The broker takes any sequence from a producer that it does not know yet, so the first batch must be in before others go.
+    // The broker accepts any sequence from an unknown producer, so the first batch must be acknowledged before others are sent.
     if (this.#inFlight.some((batch) => batch.baseSequence === 0)) return false
     const recovering = head.attempts > 0 || this.#inFlight.some((batch) => batch.attempts > 1)
     return !recovering || this.#inFlight.length === 0
   }
 
-  /** Whether the batch's sequence stands: given under this identity, or possibly written under an older one. */
+  /** Whether the batch must keep its sequence: it was assigned under this identity, or may have been written under an older one. */
   isStamped(batch: ProduceBatch, identity: ProducerIdentity): boolean {
     return batch.identity !== undefined && (batch.identity === identity || batch.uncertain)
   }
 
-  /** Gives the batch the next sequence. False while batches of another identity are in flight: they must settle first. */
+  /** Assigns the batch the next sequence. Returns false while batches of another identity are in flight, which must settle first. */
   stamp(batch: ProduceBatch, identity: ProducerIdentity): boolean {
     if (this.#inFlight.some((other) => other.identity !== identity)) return false
     if (this.#identity !== identity) {
@@ -84,21 +84,21 @@ export class ProduceQueue {
     return true
   }
 
-  /** Moves the head, which `next` returned, into flight. */
+  /** Marks the batch that `next` returned as in flight. */
   depart(batch: ProduceBatch): void {
     this.#ready.shift()
     batch.attempts++
     this.#inFlight.push(batch)
   }
 
-  /** The batch is settled for good. */
+  /** Removes the batch from the queue, whatever its state. */
   remove(batch: ProduceBatch): void {
     this.#inFlight = this.#inFlight.filter((other) => other !== batch)
     this.#ready = this.#ready.filter((other) => other !== batch)
     if (this.open === batch) this.open = undefined
   }
 
-  /** The batch goes again, in its old place, not before `retryAtMs`. */
+  /** Queues the batch for a retry at its original position, not before `retryAtMs`. */
   requeue(batch: ProduceBatch, retryAtMs: number): void {
     this.remove(batch)
     const at = this.#ready.findIndex((other) => other.ordinal > batch.ordinal)
@@ -106,7 +106,7 @@ export class ProduceQueue {
     this.retryAtMs = Math.max(this.retryAtMs, retryAtMs)
   }
 
-  /** The batch is too large for the topic: its records go again, in its place, in smaller ones. */
+  /** Replaces a batch that is too large for the topic with smaller ones at the same position. */
   split(batch: ProduceBatch): ProduceBatch[] {
     this.batchBytesMax = Math.min(this.batchBytesMax, batch.bytes / 2)
     const parts = batch.split()
@@ -120,7 +120,7 @@ export class ProduceQueue {
     return this.#ready.some(earlier) || this.#inFlight.some(earlier)
   }
 
-  /** Waiting batches past their deadline, those in flight left out, since their answer decides. */
+  /** The unsent batches that are past their deadline. In-flight batches are excluded, because their response decides their outcome. */
   expired(nowMs: number): ProduceBatch[] {
     return this.#waiting().filter((batch) => batch.deadlineMs <= nowMs)
   }
@@ -129,7 +129,7 @@ export class ProduceQueue {
     return this.#inFlight.includes(batch)
   }
 
-  /** All that are not settled. */
+  /** All batches that have not settled. */
   all(): ProduceBatch[] {
     return [...this.#inFlight, ...this.#waiting()]
   }
@@ -138,7 +138,7 @@ export class ProduceQueue {
     return this.open === undefined ? this.#ready : [...this.#ready, this.open]
   }
 
-  /** When passing time alone may change what can be done; Infinity where only an answer can. */
+  /** The next time at which a deadline, linger time or backoff expires. Infinity if only a response can change anything. */
   wakeAtMs(nowMs: number, lingerMs: number): number {
     const waiting = this.#waiting()
     if (waiting.length === 0) return Infinity

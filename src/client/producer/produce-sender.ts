@@ -1,5 +1,4 @@
-// Carries batches to the leaders of their partitions: one request per node, several in flight, and an outcome for
-// every batch.
+// Sends batches to their partitions' leaders, grouped by node with several requests in flight, and reports each batch's outcome.
 
 import { messageOfError } from '../../base/error-text.ts'
 import { errorMessage, errorName, type ErrorName } from '../../protocol/error-codes.ts'
@@ -31,11 +30,11 @@ export type SendOutcome =
 type Settle = (batch: ProduceBatch, outcome: SendOutcome) => void
 type PartitionAnswer = ResponseOf<typeof produce>['responses'][number]['partitionResponses'][number]
 
-/** Since it, topics are named by id (KIP-516): a node that has not heard yet that one was deleted and created anew refuses. */
+/** The first Produce version that uses topic ids (KIP-516), so that a node with stale metadata rejects writes to a recreated topic. */
 const TOPIC_IDS_SINCE = 13
-/** The broker's own timeout comes first, and with it a definite answer. */
+/** Added to the client's timeout, so that the broker's timeout fires first and yields a definite response. */
 const ANSWER_GRACE_MS = 2000
-/** Bytes on their way to all nodes. */
+/** The maximum bytes in flight to all nodes together. */
 const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024
 
 export class ProduceSender {
@@ -54,12 +53,12 @@ export class ProduceSender {
     return this.#inFlightBytes === 0 || this.#inFlightBytes + batch.bytes <= IN_FLIGHT_BYTES_MAX
   }
 
-  /** Counts the batch as on its way, until it is settled. */
+  /** Counts the batch's bytes as in flight until it is settled. */
   reserve(batch: ProduceBatch): void {
     this.#inFlightBytes += batch.bytes
   }
 
-  /** Sends the batches, each reserved before; `settle` is called once for each, in a later turn. */
+  /** Sends batches that were passed to `reserve`. `settle` is called once for each, asynchronously. */
   send(batches: readonly ProduceBatch[], settle: Settle): void {
     const released: Settle = (batch, outcome) => {
       this.#inFlightBytes -= batch.bytes
@@ -72,7 +71,7 @@ export class ProduceSender {
     }
   }
 
-  /** Each batch is settled once: what a node that was given up answers late says nothing any more. */
+  /** Sends one request. Each batch is settled only once, so a late response from an abandoned node is ignored. */
   #sendOne(node: NodeInfo, batches: readonly ProduceBatch[], settle: Settle): void {
     const waiting = new Set(batches)
     const once: Settle = (batch, outcome) => {
@@ -84,14 +83,14 @@ export class ProduceSender {
       const message = `node ${node.id} did not respond, and is no longer the leader`
       once(batch, { kind: 'retry', uncertain: true, refreshLeader: false, message })
     }
-    // Without a sequence, what is sent again is written twice.
+    // Fail over to a new leader only if idempotent, because a resend without sequence numbers could write duplicates.
     const ended = this.#options.idempotent
       ? watchLeaders(this.#cluster, node, { waiting: () => waiting, moved })
       : (): void => {}
     this.#request(node, batches, once).catch((error: unknown) => this.#failed(batches, error, once))
   }
 
-  /** A batch whose leader is not known goes to no node; the producer asks before it takes one. */
+  /** Groups batches by leader. The producer only passes batches whose leader is known. */
   #byNode(batches: readonly ProduceBatch[]): Map<NodeInfo, ProduceBatch[]> {
     const groups = new Map<NodeInfo, ProduceBatch[]>()
     for (const batch of batches) {
@@ -104,7 +103,7 @@ export class ProduceSender {
     return groups
   }
 
-  /** Requests of bounded size with at most one batch per partition, as brokers demand; in order. */
+  /** Splits batches, in order, into requests of bounded size with at most one batch per partition, as brokers require. */
   #split(batches: readonly ProduceBatch[]): ProduceBatch[][] {
     const requests: ProduceBatch[][] = []
     let current: ProduceBatch[] = []
@@ -164,7 +163,7 @@ export class ProduceSender {
     }
   }
 
-  /** By name; zero where it is not known. */
+  /** Maps topic names to ids, with the zero id where it is unknown. */
   #topicIds(batches: readonly ProduceBatch[]): ReadonlyMap<string, string> {
     return new Map(batches.map(({ topic }) => [topic, this.#cluster.topic(topic)?.topicId ?? ZERO_UUID]))
   }

@@ -1,15 +1,14 @@
-// What a produce error means for the batch that got it: whether to send it again, and whether this attempt may have
-// written it.
+// Classifies a produce error code: whether to retry the batch, and whether this attempt may have written it.
 
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts'
 
 export type SendVerdict =
   | { readonly kind: 'written' }
-  /** Send it again. `uncertain`: this attempt may have written it all the same. */
+  /** Retry the batch. `uncertain` is true if this attempt may have written it anyway. */
   | { readonly kind: 'retry'; readonly uncertain: boolean; readonly refreshLeader: boolean }
-  /** The broker does not accept the sequence: not written now, and what comes next depends on what went before. */
+  /** The broker rejected the sequence number. This attempt wrote nothing, and the next step depends on earlier batches and attempts. */
   | { readonly kind: 'sequence' }
-  /** No use in sending it again. */
+  /** A retry would not help. */
   | { readonly kind: 'fail'; readonly uncertain: boolean }
 
 export function verdictOf(code: number): SendVerdict {

@@ -1,4 +1,4 @@
-// Counts the bytes of records that a producer holds, bounds them, and wakes those who wait for room.
+// Tracks and bounds the bytes of the records that a producer holds, and wakes callers that wait for space.
 
 export class ProducerBuffer {
   readonly #bytesMax: number
@@ -14,7 +14,7 @@ export class ProducerBuffer {
     return this.#bytes
   }
 
-  /** False when there is no room; a record that alone exceeds the bound gets in when nothing else is held. */
+  /** Reserves bytes, or returns false if they do not fit. A record larger than the limit is accepted if the buffer is empty. */
   take(bytes: number): boolean {
     if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) return false
     this.#bytes += bytes
@@ -27,7 +27,7 @@ export class ProducerBuffer {
     if (this.#hasRoom) this.#roomWaiters = wake(this.#roomWaiters)
   }
 
-  /** Resolves when less than half is taken. */
+  /** Resolves when the buffer is at most half full. */
   whenRoom(): Promise<void> {
     if (this.#hasRoom) return Promise.resolve()
     return new Promise((resolve) => this.#roomWaiters.push(resolve))

@@ -1,4 +1,4 @@
-// Obtains producer ids for an idempotent producer, one at a time, for as long as it takes.
+// Obtains producer ids for an idempotent producer, one request at a time, retrying indefinitely.
 
 import { initProducerId } from '../../protocol/messages/init-producer-id.ts'
 import { isTransient, throwIfError } from '../client-error.ts'
@@ -7,13 +7,13 @@ import { backoffMs, type BackoffPolicy } from '../../env/retry.ts'
 import type { ProducerIdentity } from './produce-batch.ts'
 import { type ProducerOptions, retryBackoffOf } from './producer-options.ts'
 
-/** Not used without a transactional id, but the request has it. */
+/** InitProducerId requires this field, but brokers ignore it without a transactional id. */
 const TRANSACTION_TIMEOUT_MS = 60_000
 
 export interface IdentityEvents {
-  /** An id was obtained, or it is time to ask again. */
+  /** Called when an id was obtained, or when it is time to retry. */
   changed(): void
-  /** The cluster gives none, and won't. */
+  /** Called when InitProducerId fails with a non-retriable error. */
   refused(error: unknown): void
 }
 
@@ -31,13 +31,13 @@ export class IdentitySource {
     this.#backoff = retryBackoffOf(options, cluster.env.random)
   }
 
-  /** The identity to stamp batches with; undefined while there is none, which is then asked for. */
+  /** The producer id and epoch for new batches. If there is none, returns undefined and requests one. */
   current(): ProducerIdentity | undefined {
     if (this.#current === undefined) this.#obtain()
     return this.#current
   }
 
-  /** Gives the identity up, if it is the current one: its sequence has a hole, or the broker knows better. */
+  /** Discards the identity if it is the current one, because its sequence has a gap or the broker rejected it. */
   renounce(identity: ProducerIdentity | undefined): void {
     if (identity !== undefined && identity === this.#current) this.#current = undefined
   }

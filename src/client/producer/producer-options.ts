@@ -1,4 +1,4 @@
-// A producer's settings. The names are Kafka's, with units; so are the defaults where nothing else is said.
+// Producer options. Their names follow Kafka's configs, with units, and so do their defaults unless noted.
 
 import type { Random } from '../../env/env.ts'
 import type { Codec } from '../../records/codecs.ts'
@@ -8,26 +8,26 @@ import type { ProduceError, ProducerIdentity } from './produce-batch.ts'
 
 export interface ProducerOptions {
   readonly acks: 'all' | 1 | 0
-  /** Retries never write twice (enable.idempotence). Needs `acks: 'all'`. */
+  /** enable.idempotence: retries never write duplicates. Requires `acks: 'all'`. */
   readonly idempotent: boolean
   readonly codec: Codec
   /** compression.gzip.level, compression.zstd.level */
   readonly level?: number
-  /** How long a batch that is not full waits for more records. 0: only for those of the same turn. */
+  /** linger.ms: how long a batch that is not full waits for more records. With 0, it collects only those of one event loop turn. */
   readonly lingerMs: number
-  /** A batch is full at this size before compression. A record larger than that gets a batch of its own. */
+  /** batch.size: a batch is full at this size before compression. A larger record gets its own batch. */
   readonly batchBytes: number
-  /** A record is given up, as refused or unknown, when it was not acknowledged in this time. */
+  /** delivery.timeout.ms: a record that is not acknowledged within this time fails, as refused or unknown. */
   readonly deliveryTimeoutMs: number
-  /** What the broker may take for one request. */
+  /** request.timeout.ms: how long the broker may take for one request. */
   readonly requestTimeoutMs: number
   readonly retryBackoffMs: number
   readonly retryBackoffMaxMs: number
-  /** Bytes of records not yet acknowledged; `send` refuses beyond it, `whenRoom` waits. */
+  /** buffer.memory: the limit on unacknowledged bytes. Beyond it `send` rejects, so callers wait with `whenRoom`. */
   readonly bufferBytes: number
-  /** One request carries at most so much, but at least one batch. */
+  /** max.request.size: the size limit of one request, which always carries at least one batch. */
   readonly requestBytes: number
-  /** Ask the brokers to create topics that are missing. */
+  /** Whether metadata requests ask the brokers to create missing topics. */
   readonly autoCreateTopics: boolean
 }
 
@@ -35,9 +35,9 @@ export interface ProducerOptions {
 export interface TransactionBinding {
   readonly transactionalId: string
   readonly produceVersionMax: number
-  /** Undefined while batches for the partition must wait; call the producer's `resume` when that changes. */
+  /** Returns undefined while the partition's batches must wait. Call the producer's `resume` when that changes. */
   identityFor(partition: TopicPartition): ProducerIdentity | undefined
-  /** A record has failed. Called before its promise is rejected, and before `flush` resolves. */
+  /** Called when a record has failed, before its promise is rejected and before `flush` resolves. */
   failed(error: ProduceError): void
 }
 

@@ -1,4 +1,4 @@
-// Decides which partition a producer's record goes to, and holds records back while the topic's partitions are not known.
+// Chooses the partition for each of a producer's records, and holds records back until the topic's metadata is known.
 
 import { errorMessage, errorName, isRetriable } from '../../protocol/error-codes.ts'
 import type { RecordHeader } from '../../records/record-cursor.ts'
@@ -10,28 +10,28 @@ import type { ProducerOptions } from './producer-options.ts'
 
 export interface ProducerRecord {
   readonly topic: string
-  /** Chosen by the key, or freely without one, when absent. */
+  /** If absent, the partition is chosen by the key's hash, or by the sticky partitioner if there is no key. */
   readonly partition?: number
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
   readonly headers?: readonly RecordHeader[]
-  /** Now, when absent. */
+  /** Defaults to the current time. */
   readonly timestampMs?: number
 }
 
-/** A record that was accepted, and whom to tell what became of it. */
+/** A record that the producer has accepted, with the callbacks that report its outcome. */
 export interface Pending {
   readonly record: ProducerRecord
-  /** On the monotonic clock. */
+  /** The delivery deadline, on the monotonic clock. */
   readonly deadlineMs: number
   resolve(produced: Produced): void
   reject(error: ProduceError): void
 }
 
 export interface PlacementEvents {
-  /** The record goes to this partition. */
+  /** Called when the record has been assigned to this partition. */
   placed(topic: string, partition: number, item: Pending): void
-  /** More may be known of a topic's leaders than before. */
+  /** Called when a topic's metadata may have changed. */
   changed(): void
 }
 
@@ -41,7 +41,7 @@ export class ProducerPlacement {
   readonly #events: PlacementEvents
   readonly #sticky: StickyPartitioner
   readonly #waiting = new Map<string, Pending[]>()
-  /** Topics asked for a moment ago: a missing leader is not asked for in a loop. */
+  /** The topics refreshed within the last backoff period, so that a missing leader does not cause a tight refresh loop. */
   readonly #refreshing = new Set<string>()
   /** Why the last metadata request did not find the topic. */
   readonly #causes = new Map<string, string>()
@@ -53,14 +53,14 @@ export class ProducerPlacement {
     this.#sticky = new StickyPartitioner(cluster.env.random)
   }
 
-  /** Calls `placed`, now or when the topic is known, in the order of the calls; or rejects. */
+  /** Calls `placed` now or once the topic is known, preserving the order of calls, or rejects the record. */
   place(item: Pending): void {
     const before = this.#waiting.get(item.record.topic)
     if (before === undefined) this.#place(item, false)
     else before.push(item)
   }
 
-  /** `asked`: what is known of the topic is the latest. */
+  /** `asked` is true if the topic's metadata was just refreshed. */
   #place(item: Pending, asked: boolean): void {
     const { topic, partition, key } = item.record
     const partitions = this.#cluster.topic(topic)?.partitions.length ?? 0
@@ -69,7 +69,7 @@ export class ProducerPlacement {
       const message = `${topic} has only partitions 0 to ${partitions - 1}`
       item.reject(new ProduceError('refused', message))
     } else if (partitions === 0 || isMissing) {
-      // Partitions may have been added.
+      // Wait for fresh metadata, because partitions may have been added.
       const list = this.#waiting.get(topic)
       if (list === undefined) this.#waiting.set(topic, [item])
       else list.push(item)
@@ -79,12 +79,12 @@ export class ProducerPlacement {
     }
   }
 
-  /** Records without a key go elsewhere now. */
+  /** Makes the sticky partitioner choose again for records without a key. */
   leave(topic: string, partition: number): void {
     this.#sticky.leave(topic, partition)
   }
 
-  /** Asks for the topic's partitions and leaders, and after a pause lets it be asked again. */
+  /** Refreshes the topic's metadata, and allows the next refresh only after a backoff. */
   refresh(topic: string): void {
     if (this.#refreshing.has(topic)) return
     this.#refreshing.add(topic)
@@ -108,7 +108,7 @@ export class ProducerPlacement {
     )
   }
 
-  /** Rejects all that wait. */
+  /** Rejects all records that are waiting for metadata. */
   abort(): void {
     for (const list of this.#waiting.values()) {
       for (const { reject } of list) reject(new ProduceError('refused', 'the producer was closed'))

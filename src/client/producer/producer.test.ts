@@ -1,5 +1,5 @@
-// The producer against a broker that fails in every way, in the simulated world: per record, what the producer says
-// must be what the log holds; nothing twice, and every partition in the order it was sent.
+// Tests the producer in the simulator against a broker that fails in every way. Each record's reported outcome must match the log,
+// with no duplicates and each partition in send order.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -40,7 +40,7 @@ async function world(seed: number, options: Partial<FakeBrokerOptions> = {}): Pr
 
 type Fate = { kind: 'acked'; offset: number } | { kind: 'refused' | 'unknown' }
 
-/** Sends `count` records in turn to two partitions, a few at a time; resolves with what the producer said of each. */
+/** Sends `count` records alternately to two partitions, a few at a time, and returns the outcome of each. */
 async function sendAll(producer: Producer, chance: Prng, simulation: Simulation, count: number): Promise<Fate[]> {
   const fates: Promise<Fate>[] = []
   for (let i = 0; i < count; i++) {
@@ -58,13 +58,13 @@ const failed = (error: unknown): Fate => {
   return { kind: error.outcome }
 }
 
-/** Compares what was said with what is there. */
+/** Checks the reported outcomes against the broker's log. */
 function check(broker: FakeBroker, fates: readonly Fate[], seed: number): void {
   for (const partition of [0, 1]) {
     const records = broker.partition(TOPIC, partition).records()
     const values = records.map((record) => Number(read(record.value)))
     assert.equal(new Set(values).size, values.length, `seed ${seed}: written twice: ${values}`)
-    // What was given up as unknown may still get there, after later ones.
+    // Check the order of acknowledged records only, because one with an unknown outcome may still land after later ones.
     const ordered = values.filter((value) => fates[value]?.kind === 'acked')
     const ascending = ordered.every((value, i) => i === 0 || value > (ordered[i - 1] ?? 0))
     assert.ok(ascending, `seed ${seed}: partition ${partition} has ${ordered}`)
@@ -90,12 +90,12 @@ function randomFault(chance: Prng): ProduceFault | undefined {
   const code = codes[chance.below(codes.length)] ?? 0
   const unsure = code === ErrorCode.REQUEST_TIMED_OUT || code === ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
   if (chance.chance(0.3)) return { kind: 'cut', written }
-  // A refusal that is none would be a broken broker.
+  // Only errors with an unknown outcome may follow a write, because only a broken broker would refuse a record that it wrote.
   if (code === ErrorCode.INVALID_RECORD && !chance.chance(0.1)) return undefined
   return { kind: 'error', code, written: unsure && written }
 }
 
-test('under any failures, what the producer says is what the log holds', async () => {
+test('under any failures, the reported outcomes match the log', async () => {
   const kinds = new Map<string, number>()
   for (let seed = 1; seed <= 40; seed++) {
     let failing = true
@@ -128,7 +128,7 @@ test('under any failures, what the producer says is what the log holds', async (
   for (const kind of ['acked', 'refused', 'unknown']) assert.ok((kinds.get(kind) ?? 0) > 50, JSON.stringify([...kinds]))
 })
 
-test('records of one turn share a batch; a batch is full at its size', async () => {
+test('records sent in one turn share a batch, up to the batch size', async () => {
   const { simulation, broker, cluster } = await world(1)
   const producer = new Producer(cluster, { lingerMs: 0, batchBytes: 500 })
   const sent = Array.from({ length: 10 }, () =>
@@ -157,7 +157,7 @@ test('the same key goes to the same partition; records without a key spread', as
   assert.deepEqual([partitions.size, keyed.size], [2, 1])
 })
 
-test('a topic that never turns up is refused in time, a partition that is not there at once', async () => {
+test('a topic that never appears is refused at the timeout, and a nonexistent partition at once', async () => {
   const { simulation, cluster } = await world(4)
   const producer = new Producer(cluster, { deliveryTimeoutMs: 3000 })
   const startMs = simulation.nowMs
@@ -169,7 +169,7 @@ test('a topic that never turns up is refused in time, a partition that is not th
   assert.deepEqual(await simulation.settle(beyond), { kind: 'refused' })
 })
 
-test('partitions that were added since the topic was asked for are found, and get their records in order', async () => {
+test('partitions added after the last metadata refresh are found, and get their records in order', async () => {
   let partitions = 3
   const topics = {
     get [TOPIC]() {
@@ -185,7 +185,7 @@ test('partitions that were added since the topic was asked for are found, and ge
   assert.equal((await simulation.settle(send(2))).kind, 'refused')
   partitions = 3
   const sent = [send(1), send(2), send(1)]
-  // Known now, and before the producer has heard so.
+  // The cluster's metadata has the new partitions now, before the producer has seen them.
   const { partitions: added } = (await simulation.settle(cluster.refresh([TOPIC]))).topics[0]!
   assert.equal(added.length, 3)
   sent.push(send(1))
@@ -208,7 +208,7 @@ test('the buffer is bounded', async () => {
   assert.equal(producer.bufferedBytes, 0)
 })
 
-test('acks=0 sends without waiting for an answer', async () => {
+test('acks=0 sends without waiting for a response', async () => {
   const { simulation, broker, cluster } = await world(6)
   const producer = new Producer(cluster, { acks: 0 })
   const produced = await simulation.settle(producer.send({ topic: TOPIC, partition: 1, key: null, value: text('x') }))
@@ -217,7 +217,7 @@ test('acks=0 sends without waiting for an answer', async () => {
   assert.equal(broker.partition(TOPIC, 1).records().length, 1)
 })
 
-test('where answers are slow, batches grow instead of queueing up', async () => {
+test('when responses are slow, batches grow instead of queueing up', async () => {
   const { simulation, broker, cluster } = await world(8, { delayMs: () => 100 })
   const producer = new Producer(cluster, { lingerMs: 5 })
   const sent: Promise<Produced>[] = []
@@ -231,7 +231,7 @@ test('where answers are slow, batches grow instead of queueing up', async () => 
   assert.equal(broker.partition(TOPIC, 0).records().length, 3000)
 })
 
-test('a batch that could not go in time is given up', async () => {
+test('a batch that cannot be sent before its deadline fails', async () => {
   const { simulation, cluster } = await world(9, { delayMs: () => 1900 })
   const producer = new Producer(cluster, { deliveryTimeoutMs: 5000 })
   const first = producer.send({ topic: TOPIC, partition: 0, key: null, value: text('first') })
@@ -243,7 +243,7 @@ test('a batch that could not go in time is given up', async () => {
   assert.ok(simulation.nowMs - startMs < 8000)
 })
 
-test('what a frozen leader does not answer goes to the next one, and is written once', async () => {
+test('batches that a frozen leader does not acknowledge go to the next leader, and are written once', async () => {
   const simulation = new Simulation(10)
   const nodes = [1, 2].map((nodeId) => ({ nodeId, host: `node-${nodeId}`, port: 9092 }))
   let leader = { nodeId: 1, epoch: 1 }
@@ -273,7 +273,7 @@ test('what a frozen leader does not answer goes to the next one, and is written 
   assert.equal(brokers[1]?.partition(TOPIC, 0).records().length, 1)
 })
 
-test('a broker that is away comes back, and what waited is written', async () => {
+test('records that waited while a broker was down are written when it returns', async () => {
   const simulation = new Simulation(7)
   const cluster = new Cluster(simulation.host('client').boot(), { bootstrap: [{ host: 'broker', port: 9092 }] })
   const producer = new Producer(cluster)

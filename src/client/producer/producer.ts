@@ -1,8 +1,8 @@
-// The producer: collects records into batches per partition, sends them to the leaders, retries what may be retried without
-// changing the order or writing twice, and tells of every record whether it was written, was not, or may have been.
+// The producer: collects records into per-partition batches, sends them to the leaders, and retries without reordering or
+// duplicating. It reports for every record whether it was written, was not, or may have been.
 //
-// One function, `#pump`, decides what to send. It runs whenever something may have changed: a batch is due, an answer
-// came, metadata or a producer id arrived, a time has passed.
+// One function, `#pump`, decides what to send. It runs whenever something may have changed: a batch is due, a response, metadata or a
+// producer id has arrived, or a timer has fired.
 
 import { messageOfError } from '../../base/error-text.ts'
 import type { Timer } from '../../env/env.ts'
@@ -18,7 +18,7 @@ import { IdentitySource } from './producer-identity.ts'
 import { PRODUCER_DEFAULTS, type ProducerOptions, type TransactionBinding, retryBackoffOf } from './producer-options.ts'
 import { ProducerPlacement, type Pending, type ProducerRecord } from './producer-placement.ts'
 
-/** Bytes that a record takes beyond key, value and headers; an estimate for the buffer's bound. */
+/** The estimated bytes per record beyond key, value and headers, for buffer accounting. */
 const RECORD_OVERHEAD_BYTES = 64
 
 export class Producer {
@@ -53,14 +53,14 @@ export class Producer {
     this.#transaction = transaction
   }
 
-  /** Bytes of records not yet settled. */
+  /** The bytes of the records that are not yet acknowledged or failed. */
   get bufferedBytes(): number {
     return this.#buffer.bytes
   }
 
   /**
-   * Resolves when the record was acknowledged as `acks` says. Rejects with ProduceError, whose `outcome` says whether
-   * it may be in the log. Beyond `bufferBytes` it rejects at once, as refused: wait with `whenRoom`.
+   * Resolves when the record is acknowledged as `acks` requires. Rejects with ProduceError, whose `outcome` says whether the record
+   * may be in the log. If `bufferBytes` is exceeded it rejects at once as refused, so wait with `whenRoom` first.
    */
   send(record: ProducerRecord): Promise<Produced> {
     return new Promise((resolve, rejectPromise) => {
@@ -92,12 +92,12 @@ export class Producer {
     })
   }
 
-  /** Resolves when less than half of the buffer is taken. */
+  /** Resolves when the buffer is at most half full. */
   whenRoom(): Promise<void> {
     return this.#buffer.whenRoom()
   }
 
-  /** Sends what waits without lingering; resolves when every record is settled, well or not. */
+  /** Sends buffered records without lingering, and resolves when every record is acknowledged or has failed. */
   async flush(): Promise<void> {
     this.#flushing++
     this.#pump()
@@ -105,18 +105,18 @@ export class Producer {
     this.#flushing--
   }
 
-  /** Looks again for batches that can be sent. */
+  /** Checks again for batches that can be sent. */
   resume(): void {
     this.#pump()
   }
 
-  /** Flushes, then takes no more records. */
+  /** Flushes, then rejects further records. */
   async close(): Promise<void> {
     await this.flush()
     this.abort()
   }
 
-  /** Takes no more records and gives up those that wait; those in flight end as unknown. */
+  /** Rejects further records and fails the buffered ones. In-flight records fail with the outcome unknown. */
   abort(): void {
     this.#closed = true
     this.#wake?.cancel()
@@ -170,7 +170,7 @@ export class Producer {
     return queue
   }
 
-  /** In a later turn, so that the records of this one share batches. */
+  /** Defers `#pump` to a later event loop turn, so that the records sent in this turn share batches. */
   #pumpLater(): void {
     if (this.#pumpSoon) return
     this.#pumpSoon = true
@@ -216,7 +216,7 @@ export class Producer {
     }
   }
 
-  /** Takes the next batch of the queue that may go now, sealed and stamped. */
+  /** Takes the queue's next batch if it can be sent now, sealed and with its sequence number assigned. */
   #sendable(queue: ProduceQueue, nowMs: number): ProduceBatch | undefined {
     const batch = queue.next(nowMs)
     if (batch === undefined) return undefined
@@ -260,7 +260,7 @@ export class Producer {
         this.#settleSequence(queue, batch, outcome.message, outcome.error)
         break
       case 'fail':
-        // A batch given up leaves a hole in its sequence: what follows needs a new producer id.
+        // A failed batch leaves a gap in its sequence, so later batches need a new producer id.
         batch.uncertain ||= outcome.uncertain
         queue.remove(batch)
         this.#identity.renounce(batch.identity)
@@ -271,7 +271,7 @@ export class Producer {
     this.#pumpLater()
   }
 
-  /** A transaction can't change its producer id, so there the parts take over the sequence numbers of the whole. */
+  /** Splits an oversized batch. A transaction cannot change its producer id, so there the parts reuse the batch's sequence numbers. */
   #split(queue: ProduceQueue, batch: ProduceBatch): void {
     const parts = queue.split(batch)
     if (this.#transaction === undefined || batch.identity === undefined) return
@@ -284,9 +284,9 @@ export class Producer {
   }
 
   /**
-   * The broker refused the sequence. With an earlier batch still to be settled that is expected: the sequence will be
-   * right. Else it stands for nothing any more: the batch gets a new one, unless it may have been written under this
-   * one. In a transaction it fails.
+   * Handles a rejected sequence number. If an earlier batch is unsettled, that is expected and the batch is retried. Otherwise the
+   * producer id is discarded and the batch is retried with a new sequence. It fails instead if it may already have been written, or
+   * in a transaction.
    */
   #settleSequence(queue: ProduceQueue, batch: ProduceBatch, message: string, error: ErrorName): void {
     if (queue.hasEarlier(batch)) {
@@ -307,7 +307,7 @@ export class Producer {
     queue.requeue(batch, this.#nowMs() + backoffMs(backoff, batch.attempts))
   }
 
-  /** Nothing can be sent at all. */
+  /** Fails every unsent batch, because no producer id can be obtained. */
   #failAll(error: unknown): void {
     const message = messageOfError(error)
     for (const queue of this.#queues.values()) {

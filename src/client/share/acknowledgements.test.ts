@@ -11,7 +11,7 @@ import { pickAcquired } from './acquired-records.ts'
 const { ACCEPT, GAP, REJECT, RENEW } = AcknowledgeType
 const range = (firstOffset: number, lastOffset = firstOffset) => ({ firstOffset, lastOffset })
 
-test('acknowledgements go out sorted and merged, and only a renewal can be replaced', () => {
+test('acknowledgements are sent sorted and merged, and only a renewal can be replaced', () => {
   const pending = new PendingAcknowledgements({ topic: 't', topicId: 'id', partition: 0 })
   for (const [offset, type] of [
     [2, ACCEPT],

@@ -5,9 +5,9 @@ import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import type { OwnedPartition } from '../consumer/heartbeat-member.ts'
 
 export type AcknowledgeOutcome =
-  /** The broker has applied it, durably except for a renewal. */
+  /** The broker has applied the acknowledgement, and has persisted it unless it is a renewal. */
   | { readonly kind: 'confirmed' }
-  /** `refused`: it had no effect, usually because the lock had expired. `unknown`: it may have been applied. */
+  /** With `refused` it had no effect, usually because the lock had expired. With `unknown` it may have been applied. */
   | { readonly kind: 'refused' | 'unknown'; readonly message: string; readonly error?: ErrorName }
 
 interface OffsetRange {
@@ -15,7 +15,7 @@ interface OffsetRange {
   readonly lastOffset: number
 }
 
-/** The broker checks these before it changes anything. Any other error may follow a write whose result is not known. */
+/** Errors that the broker detects before it changes anything. Any other error may follow a write whose outcome is unknown. */
 const REFUSALS: readonly number[] = [
   ErrorCode.INVALID_RECORD_STATE,
   ErrorCode.INVALID_REQUEST,
@@ -31,10 +31,10 @@ export function acknowledgeOutcomeOf(code: number, detail: string | null): Ackno
   return { kind, error: errorName(code), message: detail ?? errorMessage(code) }
 }
 
-/** The broker applies all of them or none. */
+/** One partition's acknowledgements for the next request. The broker applies all of them or none. */
 export class PendingAcknowledgements {
   readonly partition: OwnedPartition
-  /** By first offset. */
+  /** The acknowledged ranges, keyed by first offset. */
   readonly #ranges = new Map<number, OffsetRange & { readonly type: AcknowledgeType }>()
   readonly #outcome = Promise.withResolvers<AcknowledgeOutcome>()
 
@@ -46,7 +46,7 @@ export class PendingAcknowledgements {
     return [...this.#ranges.values()].some(({ type }) => type === AcknowledgeType.RENEW)
   }
 
-  /** Replaces a renewal of the same offset. Undefined if the offset already has another acknowledgement. */
+  /** Adds an acknowledgement, replacing any renewal of the same offset. Returns undefined if the offset already has a different one. */
   add(range: OffsetRange, type: AcknowledgeType): Promise<AcknowledgeOutcome> | undefined {
     const earlier = this.#ranges.get(range.firstOffset)?.type ?? type
     if (earlier !== type && earlier !== AcknowledgeType.RENEW) return undefined
@@ -58,7 +58,7 @@ export class PendingAcknowledgements {
     this.#outcome.resolve(outcome)
   }
 
-  /** Ascending and without overlaps, as brokers demand; neighbours of one type are merged. */
+  /** Returns the batches in ascending order without overlaps, as brokers require. Adjacent ranges of the same type are merged. */
   batches(): { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] {
     const batches: { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] = []
     const ranges = [...this.#ranges.values()].toSorted((a, b) => a.firstOffset - b.firstOffset)

@@ -1,4 +1,4 @@
-// Picks the records that a ShareFetch acquired out of its batches, which arrive whole.
+// Extracts the records that a ShareFetch acquired from its batches, which are returned whole.
 
 import type { LogRecord } from '../../records/read.ts'
 import { recordsFrom } from '../consumer/fetch-request.ts'

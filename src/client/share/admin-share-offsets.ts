@@ -10,13 +10,13 @@ import { Coordinator } from '../coordinator.ts'
 import type { CommittedOffset } from '../consumer/group-offsets.ts'
 import { byTopic, type TopicPartition } from '../partition-offsets.ts'
 
-/** A figure is null where the broker does not report it. */
+/** A share group's progress in one partition. A field is null if the broker does not report it. */
 export interface QueueProgress extends TopicPartition {
-  /** Every record below it is finished. Null until a member has fetched from the partition. */
+  /** The share-partition start offset, below which every record is finished. Null until a member has fetched from the partition. */
   readonly startOffset: number | null
-  /** The records that are not finished: waiting or in flight. */
+  /** The number of unfinished records, whether waiting or in flight. */
   readonly lag: number | null
-  /** Chronik's own figures: the records that members hold, and how many were redelivered, archived and dead-lettered. */
+  /** Chronik extensions: the number of records that members hold, and how many were redelivered, archived and dead-lettered. */
   readonly inFlight: number | null
   readonly redelivered: number | null
   readonly archived: number | null
@@ -30,7 +30,7 @@ export function findShareOffsets(cluster: Cluster, groupId: string): Promise<Que
   return new Coordinator(cluster, groupId).call(limits, (to) => shareOffsetsAt(to, groupId))
 }
 
-/** Asks the group's coordinator once. */
+/** Describes the offsets on a connection to the group's coordinator, without retries. */
 export async function shareOffsetsAt(connection: BrokerConnection, groupId: string): Promise<QueueProgress[]> {
   const { groups } = await connection.request(describeShareGroupOffsets, () => ({
     groups: [{ groupId, topics: null }],
@@ -58,7 +58,7 @@ export async function shareOffsetsAt(connection: BrokerConnection, groupId: stri
   })
 }
 
-/** The group must have no members. It forgets the delivery counts and acknowledgements in these partitions. */
+/** Sets the start offsets and discards these partitions' delivery counts and acknowledgements. The group must have no members. */
 export function resetShareOffsets(
   cluster: Cluster,
   groupId: string,

@@ -10,7 +10,7 @@ import { SessionWithNode } from './session-with-node.ts'
 
 const PARTITION = { topic: 'jobs', topicId: 'id', partition: 0 }
 
-/** The simulation fails on a rejection that nobody handles, as a process does. */
+/** An unhandled rejection fails the simulation, as it would crash a process. */
 async function acknowledgeFailingWith(error: Error): Promise<AcknowledgeOutcome> {
   const simulation = new Simulation(1)
   const request = async (api: { readonly name: string }) => {

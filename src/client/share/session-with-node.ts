@@ -44,13 +44,13 @@ export class SessionWithNode {
   readonly #member: { readonly groupId: string; readonly memberId: string }
   readonly #lane: RequestLane
   #epoch: number = ShareSessionEpoch.OPEN
-  /** The partitions that the node has in the session, by `idOf`. */
+  /** The partitions in the node's side of the session, keyed by `idOf`. */
   #partitions: ReadonlyMap<string, OwnedPartition> = new Map()
   #pending = new Map<string, PendingAcknowledgements>()
   #last: Promise<unknown> = Promise.resolve()
   #isFlushScheduled = false
   #hasEnded = false
-  /** As of the last response. */
+  /** The acquisition lock timeout, as of the last response. */
   lockTimeoutMs: number | undefined
 
   constructor(cluster: Cluster, node: NodeInfo, member: { readonly groupId: string; readonly memberId: string }) {
@@ -64,7 +64,7 @@ export class SessionWithNode {
     return this.#hasEnded
   }
 
-  /** Sent with the next fetch if that begins in this turn, otherwise in a request of its own. Never rejects. */
+  /** Queues an acknowledgement. It goes with a fetch that starts in this event loop turn, or else in its own request. Never rejects. */
   acknowledge(
     partition: OwnedPartition,
     range: { readonly firstOffset: number; readonly lastOffset: number },
@@ -79,7 +79,7 @@ export class SessionWithNode {
       this.#cluster.env.timers.soon(() => {
         this.#isFlushScheduled = false
         this.#inTurn(() => this.#flush()).catch((error: unknown) => {
-          // `#send` has reported a failed request in the outcome of each acknowledgement.
+          // A request failure can be ignored, because `#send` has reported it in each acknowledgement's outcome.
           if (!isRequestFailure(error)) throw error
         })
       })
@@ -88,11 +88,12 @@ export class SessionWithNode {
     return pending.add(range, type) ?? Promise.resolve({ kind: 'refused', message })
   }
 
-  /** `partitions`: all that are wanted from this node from here on. Throws KafkaError, RequestError, ClientError. */
+  /** `partitions` is the full set to fetch from this node from now on. Throws KafkaError, RequestError, ClientError. */
   fetch(partitions: readonly OwnedPartition[], limits: ShareFetchLimits): Promise<ShareFetched[]> {
     const wanted = new Map(partitions.map((one) => [idOf(one.topicId, one.partition), one]))
     return this.#inTurn(async () => {
-      // A ShareFetch adds every partition that it names to the session, and one that renews fetches nothing.
+      // Some acknowledgements need their own request: a ShareFetch adds every partition that it names to the session, and one with a
+      // renewal fetches nothing.
       const canCarry = [...this.#pending].every(([id, one]) => wanted.has(id) && !one.hasRenewal)
       if (!canCarry) await this.#flush()
       const carried: Pending = canCarry ? this.#takePending() : new Map()
@@ -100,7 +101,7 @@ export class SessionWithNode {
     })
   }
 
-  /** Sends the remaining acknowledgements; the node releases every other record. Throws as `fetch`. */
+  /** Sends the remaining acknowledgements and closes the session, so that the node releases all other records. Throws like `fetch`. */
   async close(): Promise<void> {
     try {
       await this.#inTurn(async () => {
@@ -138,7 +139,7 @@ export class SessionWithNode {
     await this.#send(pending, (connection) => this.#acknowledge(connection, pending, this.#epoch))
   }
 
-  /** Settles every one of `pending` that `request` does not. */
+  /** Runs `request`, then settles any of `pending` that it has left unsettled. */
   async #send<T>(pending: Pending, request: (connection: BrokerConnection) => Promise<T>): Promise<T> {
     let outcome: AcknowledgeOutcome = { kind: 'unknown', message: 'missing from the response' }
     try {
@@ -236,7 +237,7 @@ function topicsOf(partitions: readonly OwnedPartition[], pending: Pending) {
   }))
 }
 
-/** False for a programming error, such as a failed assertion, which nobody may swallow. */
+/** False for a programming error, such as a failed assertion, which must not be swallowed. */
 export function isRequestFailure(error: unknown): boolean {
   return error instanceof KafkaError || error instanceof RequestError || error instanceof ClientError
 }

@@ -53,7 +53,7 @@ export class ShareConsumer {
   readonly #options: ShareConsumerOptions
   readonly #member: HeartbeatMember
   #assignment: readonly OwnedPartition[] = []
-  /** These three are by node id. */
+  /** This and the next two collections are keyed by node id. */
   readonly #sessions = new Map<number, SessionWithNode>()
   readonly #fetching = new Set<number>()
   readonly #notBeforeMs = new Map<number, number>()
@@ -64,7 +64,7 @@ export class ShareConsumer {
   #changed = Promise.withResolvers<void>()
   #renewal: Timer | undefined
   #refreshNotBeforeMs = 0
-  /** With `exact`: the number of fetches so far, and of empty ones in a row. */
+  /** With `exact`: the total number of fetches, and the number of consecutive empty ones. */
   #turn = 0
   #emptyTurns = 0
   #isWoken = false
@@ -121,7 +121,7 @@ export class ShareConsumer {
     return arrived
   }
 
-  /** `record` is an object that `poll` returned. Calls of one turn share a request. Never rejects. */
+  /** `record` must be an object that `poll` returned. Calls in one event loop turn share a request. Never rejects. */
   acknowledge(record: SharedRecord, verdict: ShareVerdict): Promise<AcknowledgeOutcome> {
     const held = this.#held.get(record)
     if (held === undefined) {
@@ -146,7 +146,7 @@ export class ShareConsumer {
     const results = await Promise.allSettled([...this.#sessions.values()].map((one) => one.close()))
     results.push(...(await Promise.allSettled([this.#member.leave()])))
     this.abort()
-    // After a transient failure, the closed connections and the session timeout have the same effect.
+    // Transient failures are ignored, because the closed connections and the session timeout have the same effect.
     for (const result of results) {
       if (result.status === 'rejected' && !isTransient(result.reason)) throw result.reason
     }
@@ -176,7 +176,7 @@ export class ShareConsumer {
     return this.#isClosed ? [] : [...nodes.values()]
   }
 
-  /** Waits for records only after every node has had none. */
+  /** Fetches from the next node in round-robin order. It long-polls only after all other nodes have returned nothing. */
   async #fetchInTurn(nodes: [NodeInfo, OwnedPartition[]][], recordsMax: number): Promise<void> {
     const idleWaitMs = nodes.length === 1 ? this.#options.fetchWaitMs : TURN_MS
     const waitMs = this.#emptyTurns >= nodes.length - 1 ? idleWaitMs : 0
@@ -229,7 +229,7 @@ export class ShareConsumer {
     if (!this.#options.renewLocks || lockTimeoutMs === undefined) return
     this.#renewal ??= this.#cluster.env.timers.after(lockTimeoutMs / RENEWALS_PER_LOCK, () => {
       this.#renewal = undefined
-      // A lock that is lost shows in the outcome of the record's final acknowledgement.
+      // A failed renewal is ignored here, because a lost lock shows in the outcome of the record's final acknowledgement.
       for (const [record, { session }] of this.#held) {
         if (session.hasEnded) continue
         void this.acknowledge(record, 'renew')
@@ -250,7 +250,7 @@ export class ShareConsumer {
     this.#cluster.refresh(this.#options.topics).catch((error: unknown) => this.#onError(error))
   }
 
-  /** The next `poll` throws it, unless it is transient. A closed consumer has no next poll, so there a programming error is thrown here. */
+  /** Stores a non-transient error for the next `poll`. A closed consumer has no next poll, so it throws programming errors here. */
   #onError(error: unknown): void {
     if (this.#isClosed && !isRequestFailure(error)) throw error
     if (!this.#isClosed && !isTransient(error)) this.#failure ??= error

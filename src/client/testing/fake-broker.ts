@@ -1,6 +1,5 @@
-// A broker of one node for the client's tests: it keeps its partitions in memory, checks the sequences of idempotent
-// producers as a broker must, and fails the way that a test tells it to. Each connection is served one request at a
-// time, in order; connections do not wait for one another.
+// A fake broker for the client's tests. It keeps partitions in memory, checks the sequence numbers of idempotent producers, and
+// injects the failures that a test specifies. Each connection is served one request at a time, independently of the others.
 
 import type { Env } from '../../env/env.ts'
 import type { Connection } from '../../env/network.ts'
@@ -18,28 +17,28 @@ import { produce } from '../../protocol/messages/produce.ts'
 import { decodeRequest, encodeResponse } from '../../protocol/requests.ts'
 import { FakePartition } from './fake-partition.ts'
 
-/** What goes wrong with a produce for one partition. */
+/** A fault to inject into one partition of a produce request. `written` says whether the batch is appended anyway. */
 export type ProduceFault =
   | { readonly kind: 'error'; readonly code: number; readonly written: boolean }
-  /** The connection ends instead of an answer. */
+  /** The broker closes the connection instead of responding. */
   | { readonly kind: 'cut'; readonly written: boolean }
 
 export interface FakeBrokerOptions {
   readonly host: string
   readonly port: number
   readonly topics: Readonly<Record<string, number>>
-  /** Asked once for each partition of a produce request. */
+  /** Called once for each partition of a produce request. */
   readonly fault?: () => ProduceFault | undefined
   /** How long a request takes. */
   readonly delayMs?: () => number
-  /** How long a client is told to wait after its metadata. */
+  /** The throttle time to put in metadata responses. */
   readonly throttleMs?: () => number
   readonly nodeId?: number
-  /** Other nodes of the cluster, as its metadata names them. */
+  /** The other nodes to list in metadata responses. */
   readonly peers?: readonly { readonly nodeId: number; readonly host: string; readonly port: number }[]
-  /** Who leads every partition; itself, when absent. */
+  /** The leader of every partition. Defaults to this broker. */
   readonly leader?: () => { readonly nodeId: number; readonly epoch: number }
-  /** Whom it takes for the controller; itself, when absent. */
+  /** The controller that this broker reports. Defaults to itself. */
   readonly controllerId?: () => number
 }
 
@@ -50,9 +49,9 @@ export class FakeBroker {
   readonly #options: FakeBrokerOptions
   readonly #partitions = new Map<string, FakePartition>()
   #nextProducerId = 1000
-  /** Requests answered, by API key. */
+  /** The number of requests handled, by API key. */
   readonly requests = new Map<number, number>()
-  /** Fetches that came while another request of their connection was not answered. */
+  /** The number of fetches that arrived while another request on their connection was pending. */
   fetchesBehind = 0
   readonly #nodeId: number
 
@@ -103,12 +102,12 @@ export class FakeBroker {
         }
         next()
       },
-      // What arrived before is still done, as by a broker that had read it already.
+      // Requests that have already arrived are still processed, as by a broker that had read them.
       onClose: () => (open = false),
     })
   }
 
-  /** A fetch that finds nothing waits, if shorter than a real one would. */
+  /** An empty fetch waits like a long poll, but for less time than on a real broker. */
   #delayMs(frame: Uint8Array): number {
     const delayMs = this.#options.delayMs?.() ?? 0
     const { header, body } = decodeRequestHeader(frame)

@@ -1,4 +1,4 @@
-// A partition in memory: appends batches, telling duplicates and gaps of idempotent producers, and gives them back.
+// An in-memory partition for tests: appends and returns batches, and detects duplicates and gaps of idempotent producers.
 
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -41,12 +41,12 @@ export class FakePartition {
     return { errorCode: 0, baseOffset }
   }
 
-  /** The batches from the one that holds `offset` on. */
+  /** The batches starting with the one that contains `offset`. */
   from(offset: number): Uint8Array[] {
     return this.#batches.filter((batch) => header.lastOffsetAt(batch, 0) >= offset)
   }
 
-  /** As ListOffsets: -2 the first, -1 the next, else the first at or after the time, or -1. */
+  /** Like ListOffsets: -2 is the earliest offset and -1 the latest. Otherwise the first offset at or after the time, or -1. */
   offsetAt(timestamp: number): number {
     if (timestamp === -2) return 0
     if (timestamp === -1) return this.end

@@ -21,7 +21,7 @@ export interface TransactionDescription extends ProducerIdentity {
   readonly state: string
   readonly coordinator: number
   readonly timeoutMs: number
-  /** Of the current or last transaction; -1 if there was none. */
+  /** The start time of the current or last transaction, or -1 if there was none. */
   readonly startTimeMs: number
   readonly partitions: readonly TopicPartition[]
 }
@@ -30,7 +30,7 @@ export interface PartitionProducer extends TopicPartition, ProducerIdentity {
   readonly lastSequence: number
   readonly lastTimestampMs: number
   readonly coordinatorEpoch: number
-  /** The first offset of its open transaction in the partition; null if it has none. */
+  /** The first offset of the producer's open transaction in the partition. Null if it has none. */
   readonly openSince: number | null
 }
 
@@ -45,7 +45,10 @@ const IDS_PER_REQUEST = 500
  */
 const NO_DIRECT_MARKER = -2
 
-/** The transactional ids in one of `states` (empty: in any), sorted. While a coordinator moves it asks again, so none is missing. */
+/**
+ * Lists the transactions in one of `states`, or in any if it is empty, sorted by id. Retries while a coordinator moves, so none is
+ * missed.
+ */
 export function findTransactions(cluster: Cluster, states: readonly string[] = []): Promise<TransactionDescription[]> {
   return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
     const { nodes } = await cluster.refresh([])
@@ -66,7 +69,7 @@ export function findTransactions(cluster: Cluster, states: readonly string[] = [
   })
 }
 
-/** Those that one node coordinates. */
+/** Lists the transactions that one node coordinates. */
 export async function transactionsOfNode(
   connection: BrokerConnection,
   nodeId: number,
@@ -97,7 +100,7 @@ export function findTransaction(
   })
 }
 
-/** Asks one coordinator; ids that it does not know are left out. */
+/** Describes the ids at one coordinator. Unknown ids are omitted. */
 export async function describeTransactionsAt(
   connection: BrokerConnection,
   coordinator: number,

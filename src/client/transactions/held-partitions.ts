@@ -8,17 +8,17 @@ export interface HeldPartition extends TopicPartition {
   readonly lastStableOffset: number
 }
 
-/** The result only adds to a description, which must not wait long for it. */
+/** Kept short because the result only annotates a description, which must not wait long for it. */
 const TIMEOUT_MS = 2000
 
-/** Null if a leader did not report its offsets. Needs only the Describe ACL on the topics. */
+/** Returns null if a leader did not report its offsets. Needs only the Describe ACL on the topics. */
 export async function findHeldPartitions(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
 ): Promise<HeldPartition[] | null> {
   const wanted = partitions.map(({ topic, partition }) => ({ topic, partition, at: 'end' as const }))
   try {
-    // In this order, records that are produced in between cannot look like an open transaction.
+    // Fetch the high watermarks first, so that records produced in between cannot look like an open transaction.
     const ends = await findOffsets(cluster, wanted, TIMEOUT_MS)
     const stable = await findOffsets(cluster, wanted, TIMEOUT_MS, 'read_committed')
     return stable

@@ -1,4 +1,4 @@
-// Which transactions are open in which partitions, and waiting for the markers of one that has ended.
+// Finds the open transactions in partitions, and waits for the markers of a transaction that has ended.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { existingOf } from '../admin/groups.ts'
@@ -13,7 +13,7 @@ import { findProducers, findTransaction, type TransactionDescription } from './a
 export interface OpenInPartition extends TopicPartition, ProducerIdentity {
   readonly firstOffset: number
   readonly highWatermark: number
-  /** It is the partition's oldest open transaction, so the last stable offset stays at `firstOffset`. */
+  /** True if it is the partition's oldest open transaction, which pins the last stable offset at `firstOffset`. */
   readonly holdsBack: boolean
 }
 
@@ -23,7 +23,7 @@ export interface OpenInPartitions {
   readonly denied: readonly string[]
 }
 
-/** Asks the leaders; partitions that do not exist are left out. Throws KafkaError, RequestError. */
+/** Asks the leaders for their open transactions. Nonexistent partitions are skipped. Throws KafkaError, RequestError. */
 export async function findOpenIn(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<OpenInPartitions> {
   const distinct = [...new Map(partitions.map((one) => [keyOf(one), one])).values()]
   const open: OpenInPartition[] = []
@@ -64,8 +64,8 @@ async function openIn(cluster: Cluster, partitions: readonly TopicPartition[]): 
 }
 
 /**
- * Waits until the id has no decided transaction whose markers are still being written, and resolves with its state then. Throws a
- * transient KafkaError if that takes longer than a request may.
+ * Waits until the markers of the id's decided transaction are written, and returns its state then. Throws a retriable KafkaError if
+ * that takes longer than the request timeout.
  */
 export function untilMarkersWritten(
   cluster: Cluster,

@@ -8,9 +8,9 @@ import { ProduceError } from '../producer/produce-batch.ts'
 export type TransactionFailure =
   /** The transaction is not committed and never will be. Call `abort`; the producer can then begin another one. */
   | 'abortable'
-  /** The transaction is not committed, and the producer is finished: a newer one has its id, or its transaction timed out. */
+  /** The transaction is not committed, and the producer is unusable: a newer one has its id, or its transaction timed out. */
   | 'fenced'
-  /** The transaction is not committed, and the producer is finished for another reason, such as a missing ACL. */
+  /** The transaction is not committed, and the producer is unusable for another reason, such as a missing ACL. */
   | 'fatal'
   /** The call may or may not have taken effect. Repeat the same call while `state` is not `failed`; no other call is allowed. */
   | 'unknown'
@@ -18,7 +18,7 @@ export type TransactionFailure =
 export class TransactionError extends Error {
   override readonly name = 'TransactionError'
   readonly kind: TransactionFailure
-  /** The broker's error code, where there was one. */
+  /** The broker's error code, if there was one. */
   readonly error: ErrorName | undefined
 
   constructor(kind: TransactionFailure, cause: unknown) {
@@ -40,7 +40,7 @@ function errorNameOf(cause: unknown): ErrorName | undefined {
   return cause instanceof KafkaError || cause instanceof ProduceError ? cause.error : undefined
 }
 
-/** Only the coordinator knows this for certain. A partition also reports a stale epoch after a timeout, which an abort may survive. */
+/** Only the coordinator's errors prove fencing. A partition also reports a stale epoch after a timeout, and an abort may still succeed. */
 export function isFencing(cause: unknown): boolean {
   if (!(cause instanceof KafkaError)) return false
   return cause.code === ErrorCode.PRODUCER_FENCED || cause.code === ErrorCode.INVALID_PRODUCER_EPOCH

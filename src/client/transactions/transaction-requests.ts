@@ -17,7 +17,7 @@ import type { CommittedOffset, OffsetCommitter } from '../consumer/group-offsets
 import { byTopic, type TopicPartition } from '../partition-offsets.ts'
 import type { ProducerIdentity } from '../producer/produce-batch.ts'
 
-/** 1 is KIP-98. In 2 (KIP-890) the epoch rises with each transaction, and brokers add partitions to it themselves. */
+/** Protocol 1 is KIP-98. In protocol 2 (KIP-890) every transaction bumps the epoch, and brokers add partitions to it themselves. */
 export type TransactionProtocol = 1 | 2
 
 /** A broker tells the two protocols apart by the versions of these requests. */
@@ -40,7 +40,7 @@ export class TransactionRequests {
   readonly #coordinator: Coordinator
   #group: { readonly id: string; readonly coordinator: Coordinator } | undefined
   readonly #closing = new AbortController()
-  /** True once a request was sent and got no response: it may still arrive. The owner clears it when the epoch rises. */
+  /** True once a request got no response and so may still reach the broker. The owner clears it when the epoch is bumped. */
   hasStrayRequest = false
 
   constructor(cluster: Cluster, options: { readonly transactionalId: string; readonly timeoutMs: number }) {
@@ -51,7 +51,7 @@ export class TransactionRequests {
     this.#coordinator = new Coordinator(cluster, options.transactionalId, this.#lane, 'transaction')
   }
 
-  /** Asks again, because the connection may be older than the finalized feature. */
+  /** Sends a fresh ApiVersions request, because the feature may have been finalized after the connection was opened. */
   supportedProtocol(): Promise<TransactionProtocol> {
     return this.#call(this.#coordinator, async (connection) => {
       const { errorCode, finalizedFeatures } = await connection.request(apiVersions, () => ({
@@ -64,7 +64,7 @@ export class TransactionRequests {
     })
   }
 
-  /** With `current` it raises this producer's own epoch (KIP-360); without, it fences every earlier producer of the id. */
+  /** With `current`, bumps this producer's own epoch (KIP-360). Without it, fences every earlier producer with this transactional id. */
   init(transactionTimeoutMs: number, current?: ProducerIdentity): Promise<ProducerIdentity> {
     return this.#call(this.#coordinator, async (connection) => {
       const { errorCode, producerId, producerEpoch } = await connection.request(initProducerId, () => ({
@@ -157,8 +157,8 @@ export class TransactionRequests {
   }
 
   /**
-   * Resolves with the identity for the next transaction. `onUncertain` is called for each failed attempt that may have ended the
-   * transaction all the same.
+   * Sends EndTxn, and returns the identity for the next transaction. `onUncertain` is called for each failed attempt that may still
+   * have ended the transaction.
    */
   end(
     protocol: TransactionProtocol,

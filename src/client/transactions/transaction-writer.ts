@@ -1,5 +1,5 @@
-// Writes the records of a transactional producer's transactions. It stays in use until a send fails or is given up; that leaves
-// a gap in a sequence, so the next transaction needs a new writer and a new epoch.
+// Writes the records of a producer's transactions. A writer is reused until a send fails or is abandoned. That leaves a sequence gap,
+// so the next transaction needs a new writer and a new epoch.
 
 import type { Cluster } from '../cluster.ts'
 import { keyOf, type TopicPartition } from '../partition-offsets.ts'
@@ -58,7 +58,7 @@ export class TransactionWriter {
     this.#added.clear()
   }
 
-  /** Gives up the records that are not yet acknowledged, and waits until no AddPartitionsToTxn is in flight. */
+  /** Fails the records that are not yet acknowledged, and waits until no AddPartitionsToTxn is in flight. */
   async giveUp(): Promise<void> {
     if (this.producer.bufferedBytes > 0) this.close()
     await this.#adding
@@ -80,7 +80,7 @@ export class TransactionWriter {
   }
 
   async #addPartitions(identity: ProducerIdentity): Promise<void> {
-    // The producer is still going through its partitions: one request adds them all.
+    // Yield first, so that the producer finishes going through its partitions and one request adds them all.
     await Promise.resolve()
     try {
       while (this.#toAdd.size > 0 && !this.#isBroken) {
@@ -103,7 +103,7 @@ export class TransactionWriter {
     if (this.#isBroken) return
     this.#isBroken = true
     this.#options.failed(error)
-    // Not from within the producer's own call.
+    // Defer the abort, because this may be running inside a call from the producer.
     this.#cluster.env.timers.soon(() => this.producer.abort())
   }
 }

@@ -37,11 +37,11 @@ const TIMEOUT_MS_DEFAULT = 60_000
 
 /** What the producer knows of its current transaction. */
 class Progress {
-  /** Something was sent, so the coordinator may have an open transaction. */
+  /** True once something was sent, so that the coordinator may have an open transaction. */
   isStarted = false
   /** Protocol 1: the groups whose offsets partition the coordinator has added. */
   readonly groups = new Set<string>()
-  /** An EndTxn got no definite response. */
+  /** True if an EndTxn request got no definite response. */
   mayHaveEnded = false
 }
 
@@ -56,7 +56,7 @@ export class TransactionalProducer {
   #identity: ProducerIdentity | undefined
   #writer: TransactionWriter | undefined
   #progress = new Progress()
-  /** The current epoch must not be used for another transaction. */
+  /** True if the current epoch must not be used for another transaction. */
   #needsEpoch = false
   #isBusy = false
 
@@ -78,7 +78,7 @@ export class TransactionalProducer {
     return this.#failure
   }
 
-  /** Known after `init`. */
+  /** The transaction protocol in use. Valid after `init`. */
   get protocol(): TransactionProtocol {
     return this.#protocol
   }
@@ -104,7 +104,7 @@ export class TransactionalProducer {
     })
   }
 
-  /** Sends no request, except in protocol 1 after a failure: a new epoch then shuts out what is left of the last transaction. */
+  /** Sends no request, except in protocol 1 after a failure, when it bumps the epoch to fence leftovers of the last transaction. */
   begin(): Promise<void> {
     return this.#step('begin', ['ready'], async () => {
       try {
@@ -120,8 +120,8 @@ export class TransactionalProducer {
   }
 
   /**
-   * As `Producer.send`. Any failure, a full buffer included, makes the transaction abortable, and `commit` throws it; so the
-   * caller need not look at the result.
+   * Like `Producer.send`. Any failure, including a full buffer, makes the transaction abortable and is thrown by `commit`, so the
+   * caller need not check the result.
    */
   send(record: ProducerRecord): Promise<Produced> {
     let sent: Promise<Produced>
@@ -137,7 +137,7 @@ export class TransactionalProducer {
     return sent
   }
 
-  /** Resolves when less than half of the buffer is taken. */
+  /** Resolves when the buffer is at most half full. */
   async whenRoom(): Promise<void> {
     await this.#writer?.producer.whenRoom()
   }
@@ -186,7 +186,7 @@ export class TransactionalProducer {
     })
   }
 
-  /** Gives up the records that are not yet acknowledged, then aborts. */
+  /** Fails the records that are not yet acknowledged, then aborts the transaction. */
   abort(): Promise<void> {
     return this.#step('abort', ['open', 'abortable', 'aborting'], async () => {
       this.#enter('aborting')
@@ -235,12 +235,12 @@ export class TransactionalProducer {
     this.#failure = failure
     this.#requests.close()
     const writer = this.#writer
-    // The failure may come from within the writer.
+    // Defer the close, because the failure may come from inside the writer.
     this.#cluster.env.timers.soon(() => writer?.close())
     return failure
   }
 
-  /** For a call that can be repeated, and that commits nothing. */
+  /** Classifies the failure of a call that can be repeated and that commits nothing. */
   #interrupted(error: unknown): TransactionError {
     if (isTransient(error) && this.#state !== 'failed') return new TransactionError('unknown', error)
     return this.#fail(new TransactionError(isFencing(error) ? 'fenced' : 'fatal', error))
@@ -272,7 +272,7 @@ export class TransactionalProducer {
       committed,
       () => (progress.mayHaveEnded = true),
     )
-    // Within one epoch a delayed request would act on the next transaction (KAFKA-17754), and a sequence can't skip a gap.
+    // Protocol 1 needs a new epoch if a delayed request could act on the next transaction (KAFKA-17754), or if a sequence has a gap.
     this.#needsEpoch = this.#protocol === 1 && (this.#requests.hasStrayRequest || this.#writer?.isBroken === true)
   }
 

@@ -1,11 +1,11 @@
-// How long each node has been down, counting only the time that one controller has watched without interruption. A controller that
-// was just elected or was paused itself knows nothing about the time before, and many nodes that are down at once point to the
-// network or a rack rather than to dead machines.
+// Tracks how long each node has been down, counting only time that one controller observed without interruption. A newly elected or
+// paused controller knows nothing about the earlier time. Many nodes down at once suggest a network or rack failure, not dead
+// machines.
 
 import type { NodeId } from '../../base/brand.ts'
 
 export interface Observation {
-  /** Of the monotonic clock. */
+  /** From the monotonic clock. */
   readonly nowMs: number
   /** The epoch in which this node is the controller. */
   readonly epoch: number
@@ -14,7 +14,7 @@ export interface Observation {
   readonly down: readonly NodeId[]
 }
 
-/** How many machines may be down for any of them to count as dead. */
+/** If more machines than this are down, none of them counts as dead. */
 const downMaxOf = (machines: number): number => Math.max(1, Math.floor(machines / 5))
 
 export class Absences {
@@ -22,7 +22,7 @@ export class Absences {
   #last: Observation | undefined
   #sinceMs = new Map<NodeId, number>()
 
-  /** `gapMsMax`: a longer time between two observations is a pause. */
+  /** A gap of more than `gapMsMax` between two observations counts as a pause. */
   constructor(gapMsMax: number) {
     this.#gapMsMax = gapMsMax
   }
@@ -37,7 +37,7 @@ export class Absences {
     this.#last = observation
   }
 
-  /** As of the last observation. */
+  /** Returns the nodes that had been down for at least `ms` at the last observation. */
   downFor(ms: number): NodeId[] {
     const nowMs = this.#last?.nowMs ?? 0
     return [...this.#sinceMs].filter(([, sinceMs]) => nowMs - sinceMs >= ms).map(([id]) => id)

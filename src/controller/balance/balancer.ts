@@ -1,5 +1,5 @@
-// What the controller moves without an operator, if the configs allow it: it rebuilds the replicas of dead nodes, and balances a cluster
-// that has been stable for a while. It keeps nothing durable; a new controller starts its clocks again (decision 0044).
+// Automatic reassignments by the controller, if enabled in the configs. It replaces the replicas of dead nodes, and balances a
+// cluster that has been stable for a while. It has no durable state, so a new controller restarts the timers (decision 0044).
 
 import type { NodeId } from '../../base/brand.ts'
 import type { Env, Timer } from '../../env/env.ts'
@@ -23,7 +23,7 @@ export interface BalancerOptions {
 
 const TICK_MS = 1_000
 const PAUSE_MS = 3 * TICK_MS
-/** Between two attempts to replace the replicas of the same dead node. */
+/** The interval between attempts to replace the replicas of the same dead node. */
 const REPLACE_INTERVAL_MS = 10_000
 const WARN_INTERVAL_MS = 3_600_000
 
@@ -34,7 +34,7 @@ export class Balancer {
   #timer: Timer | undefined
   #isBusy = false
   #isClosed = false
-  /** What must stay the same for the cluster to count as stable. */
+  /** A fingerprint of everything that must stay unchanged for the cluster to count as stable. */
   #state = ''
   #stableSinceMs = 0
   #replacedMs = -Infinity
@@ -134,7 +134,7 @@ export class Balancer {
     if (count > 0) env.log.info('the cluster is being balanced', { event: 'node', count })
   }
 
-  /** Returns how many reassignments were started. What is refused is planned again later. */
+  /** Returns the number of reassignments started. Rejected moves are planned again later. */
   async #submit(moves: readonly Retarget[], epoch: number): Promise<number> {
     const { controller, controllerEpoch } = this.#options
     if (this.#isClosed || controllerEpoch() !== epoch) return 0

@@ -6,14 +6,14 @@ import { partitionPoint } from '../../base/binary-search.ts'
 import { ascending, type Layout, type PlannedPartition, type Work } from './layout.ts'
 
 export interface Thresholds {
-  /** The least difference between two nodes that matters: as a share of the fuller one's bytes, and in bytes. */
+  /** The minimum difference between two nodes that triggers a step: as a fraction of the fuller node's bytes, and in bytes. */
   readonly gapShareMin: number
   readonly gapBytesMin: number
-  /** The most that a step may shift, as a share of the difference. Below 1, so that each step lowers the sum of the squared totals. */
+  /** The most that a step may move, as a fraction of the difference. Below 1, so that each step lowers the sum of the squared totals. */
   readonly shiftShareMax: number
-  /** The least that a step must shift, as a share of the mean size of a replica. */
+  /** The least that a step must move, as a fraction of the mean replica size. */
   readonly shiftShareMin: number
-  /** In a swap, how much larger one replica must be than the other; similar ones would be copied for nothing. */
+  /** The minimum size ratio of two swapped replicas. Swapping replicas of similar size would copy data for no gain. */
   readonly swapRatioMin: number
 }
 
@@ -72,14 +72,14 @@ function isGapWide({ bytes }: Layout, { from, to }: Pair, thresholds: Thresholds
 
 const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0)
 
-/** Shifts bytes between two nodes: a large replica moves, and a small one moves back unless the counts allow otherwise. */
+/** Shifts bytes between two nodes by moving a large replica. A small one moves back, unless the replica counts allow a one-way move. */
 class Exchange {
   readonly #layout: Layout
   readonly #pair: Pair
   readonly #thresholds: Thresholds
   readonly #meanNodeBytes: number
   readonly #shiftBytesMin: number
-  /** Both by size, ascending. */
+  /** Both lists are sorted by size, ascending. */
   readonly #outgoing: PlannedPartition[]
   readonly #returning: PlannedPartition[]
 
@@ -94,7 +94,7 @@ class Exchange {
     this.#returning = this.#outgoing.length === 0 ? [] : this.#candidates(pair.to, pair.from)
   }
 
-  /** Stops when either node has reached the mean, since more would have to be passed on to a third. */
+  /** Stops when either node reaches the mean, because any further bytes would have to move again to a third node. */
   run(): boolean {
     const { bytes } = this.#layout
     const { from, to } = this.#pair
@@ -119,7 +119,7 @@ class Exchange {
       .sort((a, b) => a.bytes - b.bytes)
   }
 
-  /** Takes the step that copies least back, and with it the largest replica that stays within the limit. */
+  /** Makes one step, pairing the smallest possible returning replica with the largest outgoing replica within the limit. */
   #step(shiftBytesMax: number): boolean {
     const layout = this.#layout
     const { from, to } = this.#pair

@@ -28,7 +28,7 @@ function isCrowded(layout: Layout, planned: PlannedPartition, node: number): boo
   return layout.sharingMachine(planned, node, node) + layout.sharingRack(planned, node, node) > 0
 }
 
-/** Of the steps that gain most, the one that also evens out the replica counts most. */
+/** Returns the step with the highest gain. Ties go to the step that best evens out the replica counts. */
 function bestStep(layout: Layout, planned: PlannedPartition): Step | undefined {
   let best: { step: Step; gain: number; surplus: number } | undefined
   for (const from of planned.nodes) {

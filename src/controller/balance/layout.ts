@@ -5,11 +5,11 @@ import type { NodeId } from '../../base/brand.ts'
 
 export interface BalanceNode {
   readonly nodeId: NodeId
-  /** Null: the node is a failure domain of its own. */
+  /** Null if the node is its own failure domain. */
   readonly rack: string | null
-  /** Null: no other node runs on its machine. */
+  /** Null if no other node runs on its machine. */
   readonly machine: string | null
-  /** How many more bytes of replicas it may take. Negative: none, not even an empty replica. */
+  /** How many more bytes of replicas the node can take. If negative, it cannot take even an empty replica. */
   readonly spareBytes: number
 }
 
@@ -20,7 +20,7 @@ export interface BalancePartition {
   readonly replicas: readonly NodeId[]
   /** The size of one replica on disk. */
   readonly bytes: number
-  /** It counts towards its nodes' totals, but must not change. */
+  /** A pinned partition counts towards its nodes' totals, but must not move. */
   readonly isPinned?: boolean
 }
 
@@ -37,7 +37,7 @@ export interface PlannedPartition {
   readonly before: readonly number[]
   /** The preferred leader first. */
   readonly nodes: number[]
-  /** Of its first change. */
+  /** The reason for the partition's first move. */
   reason: MoveReason | undefined
 }
 
@@ -45,18 +45,18 @@ export class Layout {
   readonly nodes: readonly BalanceNode[]
   /** The partitions that may move, in a fixed pseudo-random order, so that consecutive ones are spread over the topics. */
   readonly partitions: PlannedPartition[] = []
-  /** By node: its share of `partitions`. */
+  /** For each node, the movable partitions that have a replica on it. */
   readonly movable: readonly Set<PlannedPartition>[]
   readonly replicas: number[]
   readonly bytes: number[]
   readonly leaders: number[]
-  /** Replicas that leave a node earn it no credit, since the moves of a plan run in any order. */
+  /** Replicas that leave a node do not add to its spare bytes, because the moves of a plan run in any order. */
   readonly spareBytes: number[]
   readonly #indexes: ReadonlyMap<NodeId, number>
   readonly #racks: readonly number[]
   readonly #machines: readonly number[]
   readonly #topics = new Map<string, number>()
-  /** By topic, then by node. */
+  /** Replica counts, indexed by topic and then by node. */
   readonly #topicReplicas: number[][] = []
 
   constructor(nodes: readonly BalanceNode[]) {
@@ -88,14 +88,14 @@ export class Layout {
     }
   }
 
-  /** Whether the replica on `from` may move to `to`: it fits there, has the machine to itself, and its racks get no worse. */
+  /** Whether the replica on `from` can move to `to`: it fits, shares no machine with another replica, and rack spread gets no worse. */
   canMove(planned: PlannedPartition, from: number, to: number): boolean {
     return (
       this.canTake(planned, from, to) && this.sharingRack(planned, from, to) <= this.sharingRack(planned, from, from)
     )
   }
 
-  /** As `canMove`, whatever the racks. */
+  /** Like `canMove`, but ignores racks. */
   canTake(planned: PlannedPartition, from: number, to: number): boolean {
     if (to === from || this.sharingMachine(planned, from, to) > 0) return false
     return planned.bytes <= this.spareBytes[to]! || planned.before.includes(to)
@@ -138,7 +138,7 @@ export class Layout {
     nodes[0] = node
   }
 
-  /** Undefined: it is pinned. */
+  /** Adds the partition to the totals. Returns undefined if it is pinned. */
   #count(source: BalancePartition): PlannedPartition | undefined {
     let topicIndex = this.#topics.get(source.topic)
     if (topicIndex === undefined) {
@@ -163,12 +163,12 @@ export class Layout {
   }
 }
 
-/** The indexes of the nodes, the one with the lowest total first. */
+/** Returns the node indexes, sorted by ascending total. */
 export function ascending(totals: readonly number[]): number[] {
   return totals.map((_, node) => node).sort((a, b) => totals[a]! - totals[b]! || a - b)
 }
 
-/** A number per node that is equal where the names are. */
+/** Maps each node to a failure domain number. Nodes with the same name get the same number. */
 function domainsOf(names: readonly (string | null)[]): number[] {
   return names.map((name, node) => (name === null ? node : names.indexOf(name)))
 }

@@ -35,7 +35,7 @@ const node = (id: number, more: Partial<BalanceNode> = {}): BalanceNode => ({
 })
 const nodesUpTo = (count: number): BalanceNode[] => Array.from({ length: count }, (_, i) => node(i + 1))
 
-/** Three replicas each, in turn over the first `over` nodes. */
+/** Partitions with three replicas each, assigned round-robin to the first `over` nodes. */
 const striped = (topic: string, count: number, over: number, bytes = 0): BalancePartition[] =>
   Array.from({ length: count }, (_, partition) => ({
     topic,
@@ -213,7 +213,7 @@ test('a large plan yields to the event loop', async () => {
   assert.ok(turns > 20)
 })
 
-test('more replicas go to unused racks and spread evenly; fewer drop what is out of sync', () => {
+test('added replicas go to unused racks and spread evenly; out-of-sync replicas are dropped first', () => {
   const nodes = ['a', 'a', 'b', 'b'].map((rack, i) => node(i + 1, { rack }))
   const partitions = striped('t', 4, 4).map((one) => ({ ...one, replicas: one.replicas.slice(0, 1) }))
   const targets = (input: BalanceInput, factor: number): string[] =>
@@ -242,7 +242,7 @@ test("a dead node's replicas go where they fit, and never onto a machine that ha
   assert.equal(unplaced.length, 1)
 })
 
-test("an absence counts from the controller's election, its last pause, or the end of a larger outage", () => {
+test("downtime counts from the controller's election, its last pause, or the end of a larger outage", () => {
   // Node 6 is a shard of machine 5.
   const machines = new Map([1, 2, 3, 4, 5, 6].map((id) => [asNodeId(id), String(Math.min(id, 5))]))
   const deadAt = (seen: (second: number) => { epoch?: number; down?: number[] } | undefined): number => {

@@ -27,14 +27,14 @@ export interface BalanceMove {
   readonly partition: number
   readonly replicas: readonly NodeId[]
   readonly target: readonly NodeId[]
-  /** To copy, over all new replicas. */
+  /** The bytes to copy, summed over all new replicas. */
   readonly bytes: number
   readonly reason: MoveReason
 }
 
 export interface NodeLoad {
   readonly replicas: number
-  /** Preferred leaderships. */
+  /** The number of partitions for which the node is the preferred leader. */
   readonly leaders: number
   readonly bytes: number
 }
@@ -75,7 +75,7 @@ export function* planBalance({ nodes, partitions }: BalanceInput): Work<BalanceP
 /** About a millisecond. */
 const OPERATIONS_PER_TURN = 20_000
 
-/** Runs the work over as many turns of the event loop as it needs. */
+/** Runs `work` to completion, periodically yielding to the event loop. */
 export async function inTurns<Result>(work: Work<Result>, timers: Pick<Timers, 'soon'>): Promise<Result> {
   for (let operations = 0; ;) {
     const step = work.next()

@@ -9,14 +9,14 @@ import { ascending, type Layout, type PlannedPartition, type Work } from './layo
  */
 export function* evenOutLeaders(layout: Layout): Work<void> {
   const handovers = new Handovers(layout.nodes.length)
-  // The last one added is taken first: a partition that moves anyway costs no further reassignment.
+  // The stacks are LIFO, so add moving partitions last. Changing their leader needs no extra reassignment.
   for (const isMoving of [false, true]) {
     for (const planned of layout.partitions) {
       if ((planned.reason !== undefined) === isMoving) handovers.add(planned)
       yield 5
     }
   }
-  // No later chain passes through a node that has none, so it never gets one.
+  // Nodes without a chain. No later chain passes through such a node, so it never gains one.
   const settled = new Set<number>()
   for (;;) {
     const from = ascending(layout.leaders).findLast((node) => !settled.has(node))
@@ -52,9 +52,9 @@ function chainFrom(start: number, leaders: readonly number[], handovers: Handove
   return []
 }
 
-/** For each pair of nodes, the partitions that the first leads and of which the second has a replica. */
+/** For each pair of nodes, the partitions that the first leads and the second follows. */
 class Handovers {
-  /** Entries whose leader has changed since are dropped when they come to the top. */
+  /** Entries whose leader has since changed are dropped lazily, when they reach the top. */
   readonly #stacks: readonly (readonly PlannedPartition[][])[]
 
   constructor(nodes: number) {

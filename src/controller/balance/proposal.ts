@@ -1,4 +1,4 @@
-// From the live cluster to a balance plan, and from a plan to reassignments. The command and the continuous balancer share both.
+// Builds a balance plan from the live cluster, and submits a plan as reassignments. Used by the admin command and the automatic balancer.
 
 import type { NodeId } from '../../base/brand.ts'
 import type { Timers } from '../../env/env.ts'
@@ -13,7 +13,7 @@ import type { Retarget } from './replica-choice.ts'
 import { type ClusterProbe, DISK_HEADROOM, surveyOf } from './survey.ts'
 
 export type Proposal =
-  /** `mayPass`: an election, or a node that is away for a moment, looks the same. */
+  /** `mayPass` marks an obstacle that may be transient, such as an election or a brief node outage. */
   | { readonly obstacle: string; readonly mayPass?: true }
   | { readonly obstacle?: undefined; readonly plan: BalancePlan; readonly notes: readonly string[] }
 
@@ -56,7 +56,7 @@ function whyNot(nodeId: NodeId, probe: ClusterProbe): string {
   return `less than ${DISK_HEADROOM * 100}% of its disk is free`
 }
 
-/** Per command to the controller. */
+/** The maximum number of reassignments in one controller command. */
 export const REASSIGNMENTS_PER_BATCH = 1_000
 
 export interface Submitted {

@@ -1,4 +1,4 @@
-// Plans that add or drop single replicas: another replication factor for a topic, and substitutes for the replicas of dead nodes.
+// Plans that add or drop single replicas: changing a topic's replication factor, and replacing the replicas of dead nodes.
 
 import type { NodeId } from '../../base/brand.ts'
 import type { BalanceNode, BalancePartition, Work } from './layout.ts'
@@ -13,7 +13,7 @@ export interface Retarget {
 
 export interface RetargetPlan {
   readonly moves: readonly Retarget[]
-  /** No node can take another replica of these. */
+  /** Partitions for which no node can take another replica. */
   readonly unplaced: readonly BalancePartition[]
 }
 
@@ -101,7 +101,7 @@ class ReplicaChooser {
     for (const nodeId of replicas) this.#change(nodeId, topic, 1)
   }
 
-  /** The node in the least used rack, then with the fewest replicas of the topic, then of all topics. */
+  /** Picks the node in the least used rack. Ties go to the node with the fewest replicas of the topic, and then of all topics. */
   add({ topic, bytes }: BalancePartition, replicas: readonly NodeId[]): NodeId | undefined {
     const able = [...this.#loads.values()].filter(
       ({ node, spareBytes }) =>
@@ -149,7 +149,7 @@ class ReplicaChooser {
   }
 }
 
-/** The first item whose ranks are lowest, compared in their order. */
+/** Returns the first item with the lexicographically lowest ranks. */
 function lowest<T>(items: readonly T[], ranksOf: (item: T) => readonly number[]): T | undefined {
   let best: { item: T; ranks: readonly number[] } | undefined
   for (const item of items) {

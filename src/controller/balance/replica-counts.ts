@@ -2,18 +2,18 @@
 
 import type { Layout, PlannedPartition, Work } from './layout.ts'
 
-/** How many of a node's replicas compete for one move. */
+/** The number of a node's replicas that are considered for one move. */
 const SAMPLE_SIZE = 24
 
 /**
- * Returns whether anything moved. Each step goes from the fullest node to the emptiest that can take a replica of it, which needs the
- * fewest moves, and lowers the sum of the squared counts.
+ * Returns whether anything moved. Each step moves a replica from the fullest node to the emptiest node that can take one. This
+ * minimizes the number of moves and lowers the sum of the squared counts.
  */
 export function* evenOutReplicas(layout: Layout): Work<boolean> {
   const { replicas } = layout
   const nodes = replicas.map((_, node) => node)
   const sources = new Set(nodes)
-  /** By source: the nodes that may still be able to take a replica of it. */
+  /** For each source node, the nodes that may still be able to take one of its replicas. */
   const targets = nodes.map(() => new Set(nodes))
   const samplers = layout.movable.map((partitions) => new Sampler(partitions))
   let hasMoved = false

@@ -15,12 +15,12 @@ export interface DiskUsage {
   readonly totalBytes: number
 }
 
-/** The cluster as this node reaches it. */
+/** Queries the health, disk usage and partition sizes of the cluster's nodes, as seen from this node. */
 export interface ClusterProbe {
   isUp(nodeId: NodeId): boolean
-  /** Up, trusted, and with a disk that responds. */
+  /** Whether the node is up and trusted, and has a responsive disk. */
   takesReplicas(nodeId: NodeId): boolean
-  /** Undefined: the node does not respond. */
+  /** Resolves with undefined if the node does not respond. */
   diskOf(nodeId: NodeId): Promise<DiskUsage | undefined>
   /** The size of each leader's replica. A partition is missing if it has no leader, or its leader does not respond. */
   sizesOf(ids: readonly LogId[]): Promise<ReadonlyMap<LogId, number>>
@@ -28,7 +28,7 @@ export interface ClusterProbe {
 
 export interface SurveyedPartition extends BalancePartition {
   readonly isMoving: boolean
-  /** False: no leader has reported its size, so `bytes` is 0 and it is pinned. */
+  /** False if no leader reported the size. Then `bytes` is 0 and the partition is pinned. */
   readonly isMeasured: boolean
 }
 
@@ -39,7 +39,7 @@ export interface Survey extends BalanceInput {
   readonly silent: readonly NodeId[]
 }
 
-/** No move is planned into this share of a disk. */
+/** The fraction of each disk that plans keep free. */
 export const DISK_HEADROOM = 0.1
 
 export async function surveyOf(

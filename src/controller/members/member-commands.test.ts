@@ -15,7 +15,7 @@ import { MEMBERS_MAX } from './member-image.ts'
 const id = asNodeId
 const broker = resolveBrokerConfigs({ staticBroker: new Map() })
 
-/** Founded by the nodes 1 to 3. */
+/** A cluster founded by nodes 1 to 3. */
 class Cluster {
   voters = [1, 2, 3].map(id)
   state = EMPTY_METADATA
@@ -51,7 +51,7 @@ class Cluster {
   }
 }
 
-test('a directory gets one id, and neither ids nor directories of removed nodes come back', () => {
+test('a directory gets one id, and the ids and directories of removed nodes are never reused', () => {
   const cluster = new Cluster()
   assert.deepEqual([cluster.join('a'), cluster.join('a'), cluster.join('b')], ['4', '4', '5'])
   assert.match(cluster.join('a', { nodeId: id(9) }), /admitted as node 4, not as node 9/)

@@ -14,7 +14,7 @@ import { leaveObstacle, removalObstacle } from './removal.ts'
 
 const memberChange = json.variants({
   join: json.object({
-    /** Null: the controller assigns the id after the highest that was ever used. */
+    /** If null, the controller assigns the id after the highest that was ever used. */
     nodeId: json.nullable(json.nodeId),
     directoryId: json.string,
     /** `host:port` */
@@ -137,7 +137,7 @@ function decideJoin(image: MetadataImage, join: JoinMember): MemberDecision {
   return done(nodeId, { type: 'member', nodeId, directoryId, raft, machine, leaving: false })
 }
 
-/** After the highest used id; the lowest unused one if that is the highest possible. */
+/** Returns the highest used id plus one, or the lowest unused id if that would overflow. */
 function nextId(used: readonly NodeId[]): NodeId {
   const highest = used.reduce<number>((a, b) => Math.max(a, b), 0)
   if (highest < NODE_ID_MAX) return asNodeId(highest + 1)
@@ -176,7 +176,7 @@ function compatibilityProblem(image: MetadataImage, join: JoinMember): string | 
       'Install the version that the other nodes run.'
     )
   }
-  // Clients of a listener are told only about the nodes that have it.
+  // Metadata responses on a listener include only the nodes that have that listener.
   const [first = [], ...others] = [...image.brokers.values()]
     .map(({ listeners }) => listeners.map(({ name }) => name))
     .filter((names) => names.length > 0)

@@ -10,9 +10,9 @@ export interface MemberImage {
   readonly nodeId: NodeId
   /** The directory id by which Raft groups know the node (law R6). A replacement disk keeps it. */
   readonly directoryId: string
-  /** `host:port` of its Raft listener; null: it has none, or has not registered yet. */
+  /** The `host:port` of the node's Raft listener. Null if it has none or has not registered yet. */
   readonly raft: string | null
-  /** Nodes of one machine never hold replicas of the same partition. Null: the node shares its machine with no other. */
+  /** Nodes on one machine never hold replicas of the same partition. Null if the node does not share its machine. */
   readonly machine: string | null
   /** The node gets no new replicas, and is removed once it holds none and is no metadata voter. */
   readonly leaving: boolean

@@ -1,4 +1,4 @@
-// When a node may begin to leave, and when it may be removed.
+// The conditions under which a node may start leaving, and may then be removed.
 
 import type { NodeId } from '../../base/brand.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
@@ -18,7 +18,7 @@ export interface Departure {
   readonly mayName: (topic: string) => boolean
 }
 
-/** The further shards of the machine whose first shard is this node. */
+/** Returns the other shards of the machine whose first shard is this node. */
 export const furtherShardsOf = ({ members }: MetadataImage, nodeId: NodeId): NodeId[] =>
   [...members.values()]
     .filter((one) => one.nodeId !== nodeId && one.machine === String(nodeId))
@@ -35,7 +35,7 @@ export function shardObstacle(image: MetadataImage, nodes: readonly NodeId[]): s
   )
 }
 
-/** Why the nodes can't begin to leave; undefined: they can. */
+/** Returns the reason why the nodes cannot start leaving, or undefined if they can. */
 export function leaveObstacle(image: MetadataImage, departure: Departure, broker: BrokerConfigs): string | undefined {
   return shardObstacle(image, departure.nodes) ?? capacityObstacle(image, departure, broker)
 }
@@ -68,7 +68,10 @@ function capacityObstacle(
   )
 }
 
-/** What still depends on a leaving node; undefined: nothing does. `founders` vote on the metadata until a change is recorded. */
+/**
+ * Returns what still depends on a leaving node, or undefined if nothing does. `founders` are the metadata voters until their first
+ * change.
+ */
 export function removalObstacle(image: MetadataImage, nodeId: NodeId, founders: readonly NodeId[]): string | undefined {
   const group = image.metadataGroup
   const voters = group === undefined ? founders : nodeIdsOf([...holdersOf(group), ...targetOf(group)])

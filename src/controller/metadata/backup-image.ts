@@ -1,4 +1,5 @@
-// The metadata as a backup gets it. A backup process is upgraded separately from the nodes, and stores the whole copy whenever it changes.
+// The view of the metadata that a backup receives. A backup process is upgraded separately from the nodes, and stores the whole copy
+// whenever it changes.
 
 import type { TopicConfigName } from '../../base/config/topic-configs.ts'
 import { Level, LEVEL_FEATURE } from '../../base/format-level.ts'
@@ -6,20 +7,20 @@ import { levelOf, type MetadataImage, type TopicImage } from './metadata-image.t
 import { nodeIdsOf, targetOf } from '../reassignment/membership.ts'
 
 /**
- * The last feature level that added a record which a backup keeps. A backup process of version 0.2.0 that gets a later one goes on without
- * new topics, and reports no lag.
+ * The last feature level that added a record which backups keep. Given a higher level, a 0.2.0 backup process silently misses new
+ * topics and reports no lag.
  */
 const BACKUP_LEVEL = Level.TIERS
 
-/** They name partitions on this cluster's nodes, and mean nothing where a topic is restored. */
+/** These configs refer to replicas on this cluster's nodes, so they are meaningless after a restore. */
 const THROTTLES: ReadonlySet<string> = new Set<TopicConfigName>([
   'leader.replication.throttled.replicas',
   'follower.replication.throttled.replicas',
 ])
 
 /**
- * Without what no restore needs and an older backup process could not read: the bucket lease, which changes every few seconds, the members
- * and the reassignments. A partition that is moving appears with its target, from which a restore takes the replication factor.
+ * Strips what a restore does not need and an older backup process cannot read: the bucket lease (which changes every few seconds),
+ * the members and the reassignments. A moving partition appears with its target, from which a restore takes the replication factor.
  */
 export function backupImage(image: MetadataImage): MetadataImage {
   const topics = Array.from(image.topics.values(), atTarget)

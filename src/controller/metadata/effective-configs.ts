@@ -1,5 +1,5 @@
-// Which configs hold on this node: what it was started with, and above it what the metadata says. Looked up with every request, and so kept
-// until the metadata says something else.
+// The effective configs on this node: its static configs, overridden by those in the metadata. Every request reads them, so they are
+// cached until the metadata changes.
 
 import type { NodeId } from '../../base/brand.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
@@ -22,11 +22,11 @@ export class ConfigsInForce {
   readonly #nodeId: NodeId
   readonly #staticConfigs: ConfigTexts
   readonly #image: () => MetadataImage
-  /** By image, which is replaced with every change; emptied when broker configs change. */
+  /** Keyed by TopicImage, which is replaced on every change. Cleared when broker configs change. */
   #topics = new WeakMap<TopicImage, TopicConfigs>()
-  /** Of topics that set nothing. */
+  /** The configs of a topic without overrides. */
   #topicDefaults: TopicConfigs | undefined
-  /** By the configs that a group sets, which are replaced with every change. */
+  /** Keyed by the group's overrides, which are replaced on every change. */
   #groups = new WeakMap<ConfigTexts, GroupConfigs>()
   #broker: BrokerConfigs | undefined
 
@@ -40,7 +40,7 @@ export class ConfigsInForce {
     return this.layersIn(this.#image())
   }
 
-  /** Of this broker, by other metadata than what is applied here. */
+  /** Returns this broker's config layers according to the given metadata, instead of the applied metadata. */
   layersIn({ brokerConfigs }: Pick<MetadataImage, 'brokerConfigs'>): ConfigLayers {
     const dynamicBroker = brokerConfigs.get(String(this.#nodeId))
     const dynamicDefaultBroker = brokerConfigs.get('')
@@ -74,12 +74,12 @@ export class ConfigsInForce {
     return configs
   }
 
-  /** Of a topic that sets these, by other metadata than what is applied here. */
+  /** Resolves the configs of a topic with the overrides `own`, according to the given metadata instead of the applied metadata. */
   ofTopicIn(state: Pick<MetadataImage, 'brokerConfigs'>, own: ConfigTexts): TopicConfigs {
     return resolveTopicConfigs({ ...this.layersIn(state), topic: own })
   }
 
-  /** Configs of brokers have changed. */
+  /** Clears the caches. Call it when broker configs change. */
   forget(): void {
     this.#topics = new WeakMap()
     this.#groups = new WeakMap()

@@ -1,5 +1,4 @@
-// What one committed batch changed, put together from its records and the images before and after it; or a snapshot, which has
-// no records to tell.
+// Computes a MetadataChange from a committed batch and the images before and after it, or from two images after a snapshot is loaded.
 
 import type { MetadataChange, MetadataImage, TopicImage } from './metadata-image.ts'
 import { kindOf, type MetadataRecord } from './metadata-records.ts'
@@ -28,7 +27,7 @@ export function changeOf(
   return { ...topicChanges(before, image, touched), ...parts }
 }
 
-/** What may have changed between two images, of which the records are not known. */
+/** Computes everything that may have changed between two images, when the records are not available. */
 export function changeBetween(before: MetadataImage, image: MetadataImage): MetadataChange {
   const ids = new Set([...before.topicsById.keys(), ...image.topicsById.keys()])
   return {

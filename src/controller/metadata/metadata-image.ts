@@ -1,5 +1,5 @@
-// The cluster's metadata as of one point of its log. An image never changes; each committed batch gives a new one, which
-// shares what did not change with the one before. Whoever holds an image sees one consistent state.
+// An immutable, consistent view of the cluster metadata at one offset of the metadata log. Each committed batch produces a new image,
+// which shares its unchanged parts with the previous one.
 
 import { asLogId, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
 import type { BucketLease } from '../../base/bucket-lease.ts'
@@ -17,40 +17,40 @@ import type { MembersImage } from '../members/member-image.ts'
 export interface MetadataImage extends MembersImage {
   /** 22 characters of URL-safe base64, as Kafka writes ids; '' until the first batch is applied. */
   readonly clusterId: string
-  /** Everything below it is in this image. */
+  /** The image reflects all records below this offset. */
   readonly offset: Offset
   readonly topics: ReadonlyMap<string, TopicImage>
   readonly topicsById: ReadonlyMap<string, TopicImage>
-  /** By node id as text. */
+  /** Keyed by node id, as a string. */
   readonly brokers: ReadonlyMap<string, BrokerImage>
   /** Dynamic broker configs: by node id as text, or '' for the default of all brokers. */
   readonly brokerConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>
-  /** By group id: the configs that were set, validated, as text; at least one. */
+  /** Each group's validated config overrides, by group id. Groups without overrides have no entry. */
   readonly groupConfigs: ReadonlyMap<string, ReadonlyMap<string, string>>
   readonly features: ReadonlyMap<string, number>
-  /** Nodes that are to lead nothing, until they are told otherwise. */
+  /** Drained nodes, which must not lead partitions until the drain is undone. */
   readonly draining: ReadonlySet<NodeId>
-  /** Who may log in, by name. */
+  /** SCRAM users, by name. */
   readonly users: ReadonlyMap<string, UserImage>
-  /** By id; also those that have expired a moment ago. */
+  /** Keyed by token id. May include recently expired tokens. */
   readonly delegationTokens: ReadonlyMap<string, DelegationToken>
-  /** See `decoyOf`; undefined until there was a user. */
+  /** See `decoyOf`. Undefined until the first user is created. */
   readonly decoySeed: Uint8Array | undefined
   /** The partitions that are being reassigned (`movingPartitions`). */
   readonly reassignments: ReadonlyMap<LogId, PartitionKey>
-  /** The voters of the metadata log. Undefined until their first change: the founders vote. */
+  /** The voters of the metadata log. Undefined until their first change, before which the founders are the voters. */
   readonly metadataGroup: GroupMembership | undefined
-  /** Of all topics. */
+  /** The total over all topics. */
   readonly partitionCount: number
-  /** The first producer id that no block has been given from. */
+  /** The first producer id that has not been allocated in a block. */
   readonly nextProducerId: number
-  /** Who may do what, where access control is on. */
+  /** The ACLs, which apply if authorization is enabled. */
   readonly accessRules: AclIndex
-  /** By `quotaEntityKey`. */
+  /** Keyed by `quotaEntityKey`. */
   readonly clientQuotas: ReadonlyMap<string, ClientQuotaImage>
-  /** What is in the bucket, also of topics that are deleted: their objects still have to be. */
+  /** The tiered storage state of each log. Includes deleted topics whose objects still have to be deleted. */
   readonly tiers: ReadonlyMap<LogId, TierState>
-  /** Where nothing is in the bucket any more, the last manifest that was in force: what began before it went must not bring it back. */
+  /** For logs with nothing left in tiered storage, the last active manifest. It keeps a stale change from bringing the tier back. */
   readonly formerManifests: ReadonlyMap<LogId, string>
   /** Undefined until the cluster first uses tiered storage. */
   readonly bucketLease: BucketLease | undefined
@@ -60,13 +60,13 @@ export interface MetadataImage extends MembersImage {
   readonly linkReports: ReadonlyMap<string, LinkReport>
 }
 
-/** The quotas of one user, client id or address, or of all that have none of their own; at least one. */
+/** The quotas of one user, client id or IP address, or the default for such entities. Never empty. */
 export interface ClientQuotaImage {
   readonly entity: QuotaEntity
   readonly values: QuotaValues
 }
 
-/** What a user can log in by; at least one. */
+/** A user's SCRAM credentials, by mechanism. Never empty. */
 export type UserImage = ReadonlyMap<ScramMechanism, ScramCredential>
 
 export interface TopicImage {
@@ -76,7 +76,7 @@ export interface TopicImage {
   readonly isInternal: boolean
   /** By index. */
   readonly partitions: readonly PartitionImage[]
-  /** What was set for this topic, validated, as text. */
+  /** The topic's validated config overrides, as strings. */
   readonly configs: ReadonlyMap<string, string>
 }
 
@@ -97,9 +97,9 @@ export interface BrokerImage {
   readonly rack: string | null
   /** As advertised to clients. */
   readonly listeners: readonly BrokerListener[]
-  /** Where its peers reach it, `host:port`; null: not a node of a cluster, or not told. */
+  /** The `host:port` for peers. Null for a standalone node, or if not registered. */
   readonly raft: string | null
-  /** Where operators reach it, `host:port`; null: HTTP is off, or not told. */
+  /** The `host:port` of the HTTP API. Null if HTTP is off, or if not registered. */
   readonly http: string | null
 }
 
@@ -117,21 +117,21 @@ export interface MetadataChange {
   readonly image: MetadataImage
   readonly topicsCreated: readonly TopicImage[]
   readonly topicsDeleted: readonly TopicImage[]
-  /** Topics that were there before and got further partitions, other replicas or other configs. */
+  /** Existing topics whose partition count, replicas or configs changed. */
   readonly topicsChanged: readonly TopicImage[]
-  /** Dynamic broker configs changed: the configs in force of any topic may have. */
+  /** Dynamic broker configs changed, so the effective configs of any topic may have changed. */
   readonly brokerConfigsChanged: boolean
   /** The effective configs of a group may have changed: its own, or the broker's defaults. */
   readonly groupConfigsChanged: boolean
   readonly brokersChanged: boolean
   readonly drainingChanged: boolean
   readonly accessRulesChanged: boolean
-  /** Somebody may log in who could not, or no longer, or by another password. */
+  /** A user was added or removed, or a password changed. */
   readonly usersChanged: boolean
   readonly clientQuotasChanged: boolean
 }
 
-/** The level of formats that is in force: nothing of a later one may be written or sent (`base/format-level.ts`). */
+/** The active feature level. No format of a higher level may be written or sent (`base/format-level.ts`). */
 export const levelOf = ({ features }: Pick<MetadataImage, 'features'>): number =>
   features.get(LEVEL_FEATURE) ?? Level.FIRST
 
@@ -140,7 +140,7 @@ export function logIdOf(topic: TopicImage, partition: number): LogId {
   return asLogId(`${topic.id}-${partition}`)
 }
 
-/** The readable part of the folder of a partition, as Kafka names it. */
+/** The human-readable part of a partition's directory name, as in Kafka. */
 export function directoryOf(topic: TopicImage, partition: number): string {
   return `${topic.name}-${partition}`
 }

@@ -1,6 +1,6 @@
-// The records of the metadata log, in a format of our own: the value is an int16 that names the record's kind, an int16 with
-// its version, then its fields in Kafka's primitive encoding. Keys are null. A kind or version that is not known here was
-// written by a later version and is refused: state must not be built past it.
+// The records of the metadata log, in a Chronik-specific format. The value is an int16 record type, an int16 version, and then the
+// fields in Kafka's primitive encoding. Keys are null. An unknown type or version comes from a later release and is rejected, because
+// replay must not continue past it.
 
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
@@ -32,7 +32,7 @@ import { topicDeleted } from '../records/topic-deleted.ts'
 import { inRecords } from '../records/topics.ts'
 import { user } from '../records/user.ts'
 
-/** In the order of snapshots: each after what it builds on, the level first, since anything may be of it. */
+/** In snapshot order: each type follows those that it depends on. The level comes first, because any other record may require it. */
 const KINDS = {
   level,
   cluster,
@@ -72,7 +72,7 @@ export type MetadataRecord = {
 /** Brokers by partition, the preferred leader first. */
 export type Assignments = readonly (readonly NodeId[])[]
 
-/** Takes the fields of its own kind alone. */
+/** A record definition with its field type erased. It must only be given fields of its own type. */
 type AnyKind = RecordDefinition<object>
 
 const BY_TYPE = KINDS as unknown as Readonly<Record<keyof Kinds, AnyKind>>
@@ -98,13 +98,13 @@ export function encodeAs({ id, form }: AnyKind, fields: object): Uint8Array {
   return value
 }
 
-/** Whether its content is for the nodes alone. */
+/** Whether the record holds secrets that only nodes may see. */
 export function isSecretRecord(value: Uint8Array | null): boolean {
   if (value === null || value.length < ID_BYTES) return false
   return BY_ID.get((value[0]! << 8) | value[1]!)?.[1].isSecret === true
 }
 
-/** Throws on what this version does not know. */
+/** Throws on a record that this version does not support. */
 export function decodeMetadataRecord(value: Uint8Array | null, known: LevelRange = KNOWN_LEVELS): MetadataRecord {
   assert(value !== null && value.length > ID_BYTES, 'a metadata record without a value')
   const id = (value[0]! << 8) | value[1]!

@@ -1,4 +1,4 @@
-// Snapshots of the metadata: the same state comes back, whatever made it, and those of earlier versions are read for ever.
+// Tests that metadata snapshots round-trip any state, and that snapshots of earlier versions stay readable.
 
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
@@ -23,7 +23,7 @@ const broker = (id: number): BrokerImage => ({
 
 const nodes = (...ids: number[]) => ids.map(asNodeId)
 
-/** One of each kind, a topic that came and went, and one that was made before a broker of it was registered. */
+/** One record of each type, a topic that is created and deleted, and a topic created before one of its brokers registered. */
 const RECORDS: readonly MetadataRecord[] = [
   { type: 'cluster', clusterId: ID(0) },
   { type: 'feature', name: 'chronik.metadata', level: 1 },
@@ -43,7 +43,7 @@ const RECORDS: readonly MetadataRecord[] = [
 ]
 const STATE = applyMetadata(EMPTY_METADATA, RECORDS, asOffset(RECORDS.length))
 
-/** Without the order in which maps were filled. */
+/** Normalizes the state, so that the insertion order of maps does not matter. */
 function plain(state: MetadataState): unknown {
   const sorted = (map: ReadonlyMap<string, unknown>): unknown =>
     [...map]
@@ -80,7 +80,7 @@ const accessRule = {
   operation: 3,
   permission: 3,
 } as const
-/** Some that stay, of both permissions, and one that came and went. */
+/** Allow and deny ACLs, and one ACL that is created and deleted. */
 const ACCESS_RULES: readonly MetadataRecord[] = [
   { type: 'level', level: 2 },
   accessRule,
@@ -114,7 +114,7 @@ const token = {
   expiresMs: 1_800_000_000_005,
   endsMs: Number.MAX_SAFE_INTEGER,
 }
-/** One that is renewed, and one that is gone. */
+/** One token that is renewed, and one that is removed. */
 const TOKENS: readonly MetadataRecord[] = [
   { type: 'level', level: 4 },
   { type: 'delegationToken', id: ID(7), token },
@@ -133,7 +133,7 @@ const quotasOf = (
   entity: Object.entries(entity).map(([type, name]) => ({ type, name })),
   values: Object.entries(values).map(([name, value]) => ({ name, value })),
 })
-/** One that is set again, a default, one for both, an address, and one that came and went. */
+/** A quota that is overwritten, a default, one for a user and client id, one for an address, and one that is removed. */
 const QUOTAS: readonly MetadataRecord[] = [
   { type: 'level', level: 4 },
   quotasOf({ user: 'älice' }, { producer_byte_rate: 1 }),
@@ -163,7 +163,7 @@ const tierOf = (topic: number, partition: number, manifest: string | null, segme
           endedAt: segments === 3 ? 2 ** 40 : -1,
         },
 })
-/** Of a topic that is there, of one that is deleted, one that came again, and two that are gone, the second for good. */
+/** Tiers of a live topic and of a deleted topic, one that is recreated, and two that are removed, the second permanently. */
 const TIERS: readonly MetadataRecord[] = [
   { type: 'level', level: 6 },
   tierOf(1, 0, 'topics/a/0/manifest-6-a.json', 1),
@@ -184,7 +184,7 @@ const BUCKET_LEASE: readonly MetadataRecord[] = [
   { type: 'bucketLease', generation: 2 ** 40, ids: ['00000000000000cc', '00000000000000bb'] },
 ]
 
-/** One that is set again, one that is deleted, and a group that loses its last config. */
+/** A config that is overwritten, one that is deleted, and a group that loses its last config. */
 const GROUP_CONFIGS: readonly MetadataRecord[] = [
   { type: 'level', level: 9 },
   { type: 'groupConfig', groupId: 'jöbs', name: 'share.auto.offset.reset', value: 'latest' },
@@ -244,7 +244,7 @@ const LINK_REPORTS: readonly MetadataRecord[] = [
   { ...LINK_REPORT, selection: 'gone', isRemoved: true },
 ]
 
-/** By level of formats. */
+/** Keyed by feature level. */
 const STATES: Readonly<Record<string, MetadataState>> = {
   'metadata-snapshot-v1': STATE,
   'metadata-snapshot-level-2': applyRecord(STATE, { type: 'level', level: 2 }),
@@ -271,7 +271,7 @@ if (wantedState !== undefined) {
   })
 }
 
-test('every kind of record comes back as the same state, directories as they were when partitions were made', () => {
+test('every record type round-trips, and partitions keep the directories that they were created with', () => {
   const again = decodeMetadataSnapshot(encodeMetadataSnapshot(STATE), STATE.offset)
   assert.deepEqual(plain(again), plain(STATE))
   assert.deepEqual(
@@ -285,14 +285,14 @@ test('every kind of record comes back as the same state, directories as they wer
   assert.equal(again.topics.get('gone'), undefined)
 })
 
-test('users come back with what they log in by', () => {
+test('users round-trip with their credentials', () => {
   const again = decodeMetadataSnapshot(encodeMetadataSnapshot(WITH_USERS), STATE.offset)
   assert.deepEqual(plain(again), plain(WITH_USERS))
   assert.deepEqual([...again.users.keys()].toSorted(), ['bob', 'älice'])
   assert.deepEqual([...again.users.get('bob')!.keys()], ['SCRAM-SHA-512'])
 })
 
-test('what is secret is in a part of its own, and both make the same state', () => {
+test('secrets are in a separate part, and both parts together give the full state', () => {
   const open = encodeMetadataSnapshot(WITH_USERS, 'open')
   assert.equal(Buffer.from(open).includes(Buffer.from(key(7))), false)
   assert.equal(decodeMetadataSnapshot(open, STATE.offset).users.size, 0)
@@ -301,7 +301,7 @@ test('what is secret is in a part of its own, and both make the same state', () 
   assert.deepEqual(plain(applyMetadata(EMPTY_METADATA, records, STATE.offset)), plain(WITH_USERS))
 })
 
-test('after any prefix of the records', () => {
+test('the state after any prefix of the records round-trips', () => {
   const records = [...RECORDS, ...ACCESS_RULES, ...TOKENS, ...QUOTAS.slice(1), ...TIERS]
   for (let count = 0; count <= records.length; count++) {
     const state = applyMetadata(EMPTY_METADATA, records.slice(0, count), asOffset(count))
@@ -317,14 +317,14 @@ for (const [name, expected] of Object.entries(STATES)) {
   })
 }
 
-test('a level that is not known is refused first, with what to do', () => {
+test('an unknown feature level is rejected first, with advice', () => {
   const later = encodeMetadataSnapshot(applyRecord(STATE, { type: 'level', level: 99 }))
-  // As if what follows were of that level.
+  // Simulates that the remaining bytes are in that level's format.
   const cut = later.subarray(0, 20)
   assert.throws(() => decodeMetadataSnapshot(cut, STATE.offset), /level 99, .* a later one$/)
 })
 
-test('a later version is refused by name, and so is what is left over', () => {
+test('a later snapshot version is rejected by name, and so are trailing bytes', () => {
   const bytes = encodeMetadataSnapshot(STATE)
   assert.throws(() => decodeMetadataSnapshot(bytes.with(0, 2), STATE.offset), /version 2/)
   assert.throws(() => decodeMetadataSnapshot(bytes.subarray(0, -1), STATE.offset))

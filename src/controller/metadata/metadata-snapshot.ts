@@ -1,5 +1,5 @@
-// The state of the metadata as bytes, so that the log need not be kept for ever: records of the log's own kinds, from which
-// the same state is built. Whether the bytes are whole is the file's to check (`storage/log/snapshots.ts`).
+// Metadata snapshots, which allow the metadata log to be truncated. A snapshot is a list of ordinary metadata records that rebuild
+// the state. The snapshot file verifies integrity (`storage/log/snapshots.ts`).
 //
 //   u8 version (1) · u32 count · count × (u32 length · record)
 
@@ -20,7 +20,7 @@ import { applyMetadata, EMPTY_METADATA, type MetadataState } from './metadata-st
 
 const VERSION = 1
 
-/** What people may not be shown, and the rest: two snapshots that make one together. */
+/** Which records a snapshot holds. The `secret` and `open` parts together equal `all`. */
 export type MetadataPart = 'all' | 'open' | 'secret'
 
 export function encodeMetadataSnapshot(image: MetadataImage, part: MetadataPart = 'all'): Uint8Array {
@@ -36,7 +36,7 @@ export function encodeMetadataSnapshot(image: MetadataImage, part: MetadataPart 
   return Buffer.concat(writer.finish())
 }
 
-/** Throws on what this version does not know: state must not be built past it. */
+/** Throws on anything that this version does not support, because replay must not continue past it. */
 export function decodeMetadataSnapshot(
   bytes: Uint8Array,
   offset: Offset,
@@ -45,7 +45,7 @@ export function decodeMetadataSnapshot(
   return applyMetadata(EMPTY_METADATA, recordsOfSnapshot(bytes, known), offset)
 }
 
-/** Throws as `decodeMetadataSnapshot`. */
+/** Throws like `decodeMetadataSnapshot`. */
 export function recordsOfSnapshot(bytes: Uint8Array, known: LevelRange = KNOWN_LEVELS): readonly MetadataRecord[] {
   const reader = new Reader(bytes)
   const version = reader.int8()

@@ -1,4 +1,4 @@
-// The state of the metadata log and the one way in which it changes. Replay of the log gives the same state on every node.
+// The metadata state, which changes only by applying records. Replaying the log gives the same state on every node.
 
 import { asOffset, type LogId, type Offset } from '../../base/brand.ts'
 import { PersistentMap } from '../../base/persistent-map.ts'
@@ -23,7 +23,7 @@ export interface MetadataState extends MetadataImage {
   readonly tiers: PersistentMap<TierState, LogId>
   readonly formerManifests: PersistentMap<string, LogId>
   readonly reassignments: PersistentMap<PartitionKey, LogId>
-  /** Topics with '.' or '_' in their names, by the name with all of these made the same. */
+  /** Topics with '.' or '_' in their names, keyed by the name with those characters unified, to detect collisions. */
   readonly namesByCollision: PersistentMap<string>
 }
 
@@ -63,7 +63,7 @@ export function applyMetadata(state: MetadataState, records: readonly MetadataRe
   return { ...records.reduce(applyRecord, state), offset: next }
 }
 
-/** Asserts what the commands that wrote the record made sure of. */
+/** Applies one record, asserting the preconditions that its command checked. */
 export function applyRecord(state: MetadataState, record: MetadataRecord): MetadataState {
   return kindOf(record).apply(state, record)
 }

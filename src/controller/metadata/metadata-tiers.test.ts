@@ -1,4 +1,4 @@
-// What callers on a node hear of a change: done, never to be, or not known; and how many commands it takes.
+// Tests the outcome that callers get for a tier change (done, refused or unknown), and how changes are batched.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -24,7 +24,7 @@ const change = (partition: number, before: string | null, to: string): TierChang
   },
 })
 
-/** Answers each command with the next of `results`, the last one for ever. */
+/** Responds to each command with the next of `results`, repeating the last one. */
 function rig(...results: readonly CommandResult[]) {
   const time = new FakeClock()
   const asked: (readonly SeenTierChange[])[] = []
@@ -47,7 +47,7 @@ const REFUSED = failed('INVALID_UPDATE_VERSION', 'x')
 const NOBODY = failed('NOT_CONTROLLER', 'x')
 const LATE = failed('REQUEST_TIMED_OUT', 'x')
 
-test('what all partitions ask for in one turn is one command, or few', async () => {
+test('the changes of all partitions in one event loop turn are batched into few commands', async () => {
   const { tiers, time, asked } = rig(DONE)
   const outcomes = Array.from({ length: 300 }, (_, i) => tiers.change(change(i, null, 'a')))
   await time.settle()
@@ -58,16 +58,16 @@ test('what all partitions ask for in one turn is one command, or few', async () 
   )
 })
 
-test('a change is refused only where it can never have been in force', async () => {
+test('a change is reported as refused only if it can never have been applied', async () => {
   assert.equal(await rig(REFUSED).outcomeOf(), 'refused')
   assert.equal(await rig(NOBODY, REFUSED).outcomeOf(), 'refused')
   assert.equal(await rig(NOBODY, LATE, DONE).outcomeOf(), 'done')
-  // Perhaps it was done the first time, and another one took its place.
+  // The first attempt may have been applied and then replaced by another change.
   assert.equal(await rig(LATE, REFUSED).outcomeOf(), 'unknown')
   assert.equal(await rig(NOBODY).outcomeOf(), 'unknown')
 })
 
-test('an answer that was lost is made up for by asking again', async () => {
+test('a lost response is recovered by retrying', async () => {
   const { controller, time } = await openController({ staticConfigs: { 'chronik.object.store': 'file:///objects' } })
   const asked = { name: 'a', numPartitions: 1, replicationFactor: 1, assignments: [] }
   const configs = [{ name: 'remote.storage.enable', value: 'true' }]
@@ -92,7 +92,7 @@ test('an answer that was lost is made up for by asking again', async () => {
   assert.equal(await outcome, 'done')
   assert.equal(tiers.stateOf(log)?.manifest, 'x')
 
-  // The same, but the tier is removed before it is asked for again: its objects are gone by then.
+  // The same, but the tier is removed before the retry, so its objects are already gone.
   await controller.changeTiers([{ ...first, before: 'x', to: null }])
   lost = 1
   const second = tiers.change({ ...change(0, null, 'y'), log })

@@ -1,5 +1,5 @@
-// The register of tiers is the metadata. Many partitions of a node change at once, and each command costs a commit: what is asked for in
-// one turn goes into one.
+// The tier register, stored in the cluster metadata. Each command costs a commit, so all changes that a node's partitions request in
+// one event loop turn are batched.
 
 import { assert } from '../../base/assert.ts'
 import type { LogId } from '../../base/brand.ts'
@@ -21,13 +21,13 @@ interface Asked {
   readonly answer: (result: CommandResult) => void
 }
 
-/** Of one command: some 100 KB between nodes. */
+/** The maximum per command: about 100 KB on the wire. */
 const CHANGES_MAX = 250
-/** Each may look for a controller for some seconds. */
+/** Each attempt may wait several seconds for a controller. */
 const ATTEMPTS_MAX = 3
 const RETRY_MS = 500
 
-/** What copies, trims and deletes objects knows it as the register of tiers (`tiering/tier-register.ts`). */
+/** Implements the tier register (`tiering/tier-register.ts`) for the code that uploads, trims and deletes objects. */
 export class MetadataTiers {
   readonly #controller: MetadataTiersOptions['controller']
   readonly #env: Pick<Env, 'clock' | 'timers'>
@@ -38,15 +38,15 @@ export class MetadataTiers {
     this.#env = env
   }
 
-  /** As applied on this node; undefined: nothing of this log is in the bucket. */
+  /** The state as applied on this node, or undefined if the log has nothing in tiered storage. */
   stateOf(log: LogId): TierState | undefined {
     return this.#controller.image.tiers.get(log)
   }
 
   /**
-   * `done`: it is in force, and applied on this node. `refused`: it has never been in force and never will be. `unknown`: it may have been,
-   * or may be yet; it may be asked for again as it is, but what was uploaded for it has to stay until another committed state shows that
-   * nothing leads there. Never rejects.
+   * Never rejects. `done`: the change is committed and applied on this node. `refused`: it was never applied and never will be.
+   * `unknown`: it may have been applied, or may still be. It can then be resubmitted unchanged, but its uploaded objects must be kept
+   * until another committed state shows that nothing references them.
    */
   async change(asked: TierChange): Promise<'done' | 'refused' | 'unknown'> {
     const former = this.#controller.image.formerManifests.get(asked.log) ?? null
@@ -56,7 +56,7 @@ export class MetadataTiers {
     do {
       const result = await this.#submit(change)
       if (result.errorCode === ErrorCode.NONE) return 'done'
-      // Where an earlier attempt was done after all, another change may have built on it before this one was refused.
+      // If an earlier attempt did succeed, another change may have replaced it before this attempt was rejected.
       if (!isUndecided(result)) return mayBeDone ? 'unknown' : 'refused'
       mayBeDone ||= result.errorCode === ErrorCode.REQUEST_TIMED_OUT
     } while (await loop.again())

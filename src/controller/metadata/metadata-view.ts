@@ -9,24 +9,24 @@ import type { LevelRange } from '../../base/format-level.ts'
 import type { ControllerCommands } from '../command-table.ts'
 import type { MetadataChange, MetadataImage, TopicImage } from './metadata-image.ts'
 
-/** What other rooms see of the controller; tests may stand in for it. */
+/** The controller's interface to other modules. Tests may substitute it. */
 export interface MetadataView extends ControllerCommands {
-  /** As applied on this node. */
+  /** The metadata as applied on this node. */
   readonly image: MetadataImage
-  /** The node that leads the metadata log, as far as known. */
+  /** The leader of the metadata log, or undefined if none is known. */
   readonly controllerId: NodeId | undefined
-  /** The levels of formats that this node's build knows; the image says which one is in force (`levelOf`). */
+  /** The feature levels that this node's build supports. `levelOf` gives the active one. */
   readonly knownLevels: LevelRange
-  /** Called after each applied batch, in order, synchronously; returns the function that takes the listener off again. */
+  /** The listener is called synchronously and in order after each applied batch. Returns a function that unsubscribes it. */
   onChange(listener: (change: MetadataChange) => void): () => void
   /** Where the topic's configs come from, for DescribeConfigs (`describeTopicConfigs`). */
   topicConfigLayers(topic: TopicImage): ConfigLayers
-  /** The configs in force for the topic on this broker. Cached. */
+  /** The effective configs of the topic on this broker. Cached. */
   topicConfigs(topic: TopicImage): TopicConfigs
   /** The effective configs of a group on this broker, whether or not the group exists. Cached. */
   groupConfigs(groupId: string): GroupConfigs
   /** Where this broker's configs come from (`describeBrokerConfigs`). */
   brokerConfigLayers(): ConfigLayers
-  /** The configs in force on this broker. Cached. */
+  /** The effective configs of this broker. Cached. */
   brokerConfigs(): BrokerConfigs
 }

@@ -21,18 +21,18 @@ const reassignOptions = json.object({
 })
 
 const configurationReport = json.object({
-  /** Of a partition, or `METADATA_LOG_ID`. */
+  /** The log id of a partition, or `METADATA_LOG_ID`. */
   logId: json.logId,
   /** The leader's current epoch. */
   epoch: json.leaderEpoch,
   startOffset: json.offset,
   voters: json.array(json.object({ nodeId: json.nodeId, directoryId: json.string })),
-  /** The id of the step in the leader's image, after which it begins no earlier step; null if the image has none. */
+  /** The id of the step in the leader's metadata, or null if there is none. The leader will not begin any earlier step. */
   stepId: json.nullable(json.number),
 })
 /**
- * What a group's leader reports while its epoch start is committed and carries a single voter set, and that set either differs from
- * the recorded one or equals the current step's. A report may be late or repeated.
+ * A Raft group leader's report of its voters. It is sent while the leader's epoch start is committed with a single (non-joint) voter
+ * set that either differs from the recorded one or equals the current step's. A report may be late or duplicated.
  */
 export type ConfigurationReport = json.Infer<typeof configurationReport>
 

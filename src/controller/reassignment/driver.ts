@@ -39,7 +39,7 @@ export interface ReassignmentDriverOptions {
   readonly health: Omit<NodeHealth, 'isGone'>
 }
 
-/** Nodes come and go without a change of the metadata. */
+/** Polling is needed because nodes go up and down without a metadata change. */
 const TICK_MS = 500
 /** Changes within this time share one pass. */
 const PASS_DELAY_MS = 5
@@ -50,15 +50,15 @@ const TARGETS_PER_PASS_MAX = 500
 
 export class ReassignmentDriver {
   readonly #options: ReassignmentDriverOptions
-  /** By the monotonic clock, as far as this controller has seen it. */
+  /** When this controller first saw each node down, on the monotonic clock. */
   readonly #downSinceMs = new Map<NodeId, number>()
   #tick: Timer | undefined
   #pass: Timer | undefined
   #isSubmitting = false
   #isPassDue = false
-  /** Targets are planned on a tick or a change of the members, not after every step: that may scan all partitions. */
+  /** Planning targets may scan all partitions, so it runs on a tick or a membership change, not after every step. */
   #areTargetsDue = true
-  /** The image in which no target had to change while no node was leaving, and the nodes that were up then. */
+  /** The last image in which no target had to change and no reassignment was running, and the nodes that were up then. */
   #settled: { readonly image: MetadataImage; readonly up: string } | undefined
   #closed = false
 
@@ -66,7 +66,7 @@ export class ReassignmentDriver {
     this.#options = options
   }
 
-  /** After each applied batch, and without a change when this node becomes the controller. */
+  /** Called after each applied batch, and without an argument when this node becomes the controller. */
   wake(change?: MetadataChange): void {
     if (change === undefined) this.#downSinceMs.clear()
     this.#areTargetsDue ||= change?.brokersChanged ?? true

@@ -22,7 +22,7 @@ export interface EvacuationRefusal {
   readonly topic: string
   readonly partition: number
   readonly kind: 'too-few-nodes' | 'no-majority'
-  /** Follows the partition's name. */
+  /** A phrase that follows the partition's name in a message. */
   readonly reason: string
 }
 
@@ -35,7 +35,7 @@ export interface TargetContext {
   /** The nodes that may hold replicas: registered and not leaving. */
   readonly nodes: readonly PlacementNode[]
   readonly broker: BrokerConfigs
-  /** Down for so long that another node takes its place in a target that it has not reached. */
+  /** Whether the node has been down so long that it should be replaced in targets where it is not yet a voter. */
   readonly isGone: (node: NodeId) => boolean
 }
 
@@ -91,7 +91,7 @@ export function planTargets(image: MetadataImage, context: TargetContext, limit:
   return moves
 }
 
-/** Counts the replicas that it hands out, so that successive partitions spread over the nodes. */
+/** Tracks the replicas that it assigns, so that successive partitions spread over the nodes. */
 class TargetPlanner {
   readonly #image: MetadataImage
   readonly #context: TargetContext
@@ -121,7 +121,7 @@ class TargetPlanner {
     return this.#nodes.has(nodeId)
   }
 
-  /** The present target if that can stay; undefined: there are too few nodes. */
+  /** Returns the current target if it can stay, a new target otherwise, or undefined if there are too few nodes. */
   targetFor(topic: TopicImage, partition: PartitionImage): NodeId[] | undefined {
     const group = membershipOf(partition)
     const voters = nodeIdsOf(group.voters)

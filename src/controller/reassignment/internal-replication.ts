@@ -8,7 +8,7 @@ import { machineCount, oddQuorumSize, type PlacementNode } from '../placement.ts
 export const followsClusterSize = (topic: TopicImage, broker: BrokerConfigs): boolean =>
   topic.isInternal && internalTopicSpec(topic.name)?.layout(broker).replicationFactor === -1
 
-/** The replication factor to which the controller raises the topic. 0 (none) until the metadata quorum has changed. */
+/** The replication factor to which the controller raises the topic. 0 (no minimum) until the metadata quorum has changed. */
 export function replicationFactorMin(
   image: Pick<MetadataImage, 'metadataGroup'>,
   topic: TopicImage,
@@ -18,7 +18,7 @@ export function replicationFactorMin(
   return oddQuorumSize(machineCount(nodes))
 }
 
-/** For a cluster that shrinks. Two machines keep two replicas, since one would not survive a lost disk. */
+/** The replication factor for a shrinking cluster. Two machines keep two replicas, because one would not survive a lost disk. */
 export function fittedReplicationFactor(present: number, machines: number): number {
   if (present <= machines) return present
   return machines <= 2 ? Math.max(1, machines) : oddQuorumSize(machines)

@@ -1,5 +1,5 @@
-// What the metadata knows about the voters of a Raft group. The controller holds the intent (the target and the next step), the group
-// holds the truth, and its leader reports each configuration that it commits (decision 0042).
+// The voters of a Raft group, as recorded in the metadata. The controller holds the intent (the target and the next step). The
+// group's own log is authoritative, and its leader reports each configuration that it commits (decision 0042).
 
 import { asOffset, type LeaderEpoch, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
@@ -12,7 +12,7 @@ export interface GroupMembership {
   readonly voters: readonly Voter[]
   /** A committed epoch whose configuration is `voters` alone. Undefined until the first report. */
   readonly epoch: LeaderEpoch | undefined
-  /** Where `epoch` starts in the group's log; 0 without an epoch. Together they are the floor of a replica that is created later. */
+  /** The start offset of `epoch`, or 0 without one. A replica that is created later uses the epoch and this offset as its floor. */
   readonly startOffset: Offset
   readonly reassignment: Reassignment | undefined
 }
@@ -34,7 +34,7 @@ export interface Reassignment {
 }
 
 export interface ReassignmentStep {
-  /** The configuration that the leader is to commit next. Equal to the recorded voters where it only withdraws an earlier step. */
+  /** The configuration that the leader must commit next. Equal to the recorded voters if the step only withdraws an earlier one. */
   readonly voters: readonly Voter[]
   /**
    * The metadata offset that set the step, plus 10^12 for each accepted loss of the metadata: a later step always has a higher id.
@@ -61,20 +61,20 @@ export const isSameVoter = (a: Voter, b: Voter): boolean => a.nodeId === b.nodeI
 export const hasVoter = (voters: readonly Voter[], voter: Voter): boolean =>
   voters.some((other) => isSameVoter(other, voter))
 
-/** In any order. */
+/** Ignores order. */
 export const areSameVoters = (a: readonly Voter[], b: readonly Voter[]): boolean =>
   a.length === b.length && a.every((voter) => hasVoter(b, voter))
 
 export const without = (voters: readonly Voter[], others: readonly Voter[]): Voter[] =>
   voters.filter((voter) => !hasVoter(others, voter))
 
-/** In the order of their first appearance. */
+/** Keeps the order of first appearance. */
 export const unionOf = (...sets: readonly (readonly Voter[])[]): Voter[] =>
   sets.reduce<Voter[]>((all, set) => [...all, ...without(set, all)], [])
 
 export const nodeIdsOf = (voters: readonly Voter[]): NodeId[] => voters.map(({ nodeId }) => nodeId)
 
-/** Also of a partition that was never reassigned. */
+/** Returns the partition's membership, or its initial membership if it was never reassigned. */
 export function membershipOf(partition: PartitionImage): GroupMembership {
   if (partition.membership !== undefined) return partition.membership
   const { replicas, directories } = partition
@@ -92,7 +92,7 @@ export function holdersOf({ voters, reassignment }: GroupMembership): readonly V
   return unionOf(voters, reassignment.step.voters, reassignment.superseded)
 }
 
-/** Where the group will be once its reassignment, if any, is complete. */
+/** The voters that the group will have once any reassignment is complete. */
 export const targetOf = ({ voters, reassignment }: GroupMembership): readonly Voter[] => reassignment?.target ?? voters
 
 /** The size of the target. During a reassignment `replicas` is longer. */

@@ -11,7 +11,7 @@ export function hasMembershipChanged(image: MetadataImage, founders: readonly No
   return [...image.members.values()].some(({ nodeId, leaving }) => leaving || !founders.includes(nodeId))
 }
 
-/** Likewise for whole machines. Until then the founders vote, however many they are and whatever shards they add or remove. */
+/** Like `hasMembershipChanged`, but for whole machines. Until then the founders are the voters, regardless of their number or shards. */
 export function haveMachinesChanged(image: MetadataImage, founders: readonly NodeId[]): boolean {
   if (image.metadataGroup !== undefined) return true
   return [...image.members.values()].some(({ nodeId, machine, leaving }) =>
@@ -31,11 +31,11 @@ export interface QuorumContext {
   /** The nodes that may vote: registered and not leaving. */
   readonly nodes: readonly PlacementNode[]
   readonly isGone: (node: NodeId) => boolean
-  /** Stays a voter where there is a choice, which saves an election. */
+  /** The controller stays a voter if possible, which avoids an election. */
   readonly controllerId: NodeId
 }
 
-/** Returns the present target as long as nothing better exists, so the quorum does not oscillate. Empty: no node may vote. */
+/** Keeps the current target unless a better one exists, so the quorum does not oscillate. Returns an empty list if no node can vote. */
 export function chooseMetadataVoters(group: GroupMembership, context: QuorumContext): NodeId[] {
   const { nodes, isGone, controllerId } = context
   const voters = nodeIdsOf(group.voters)

@@ -100,7 +100,7 @@ test('a configuration that no step asked for is adopted, and a stale report is i
   assert.deepEqual(cluster.partition('t').replicas, [1, 2, 4])
 })
 
-test('few partitions of a node move at a time, and those without a majority hold up nobody', async () => {
+test('only a few partitions per node move at a time, and those without a majority block no others', async () => {
   const cluster = await MovingCluster.open(3, { 'chronik.reassignment.partitions.per.node.max': '2' })
   await cluster.finish()
   await cluster.create('t', [[2], [2], [1], [1], [1]])
@@ -192,7 +192,7 @@ const nodesOf = (text: string): PlacementNode[] =>
     }))
 
 test('metadata voters spread over racks and machines, and grow only with nodes that are up', () => {
-  // A node is its rack, optionally its machine, and '-' if it is down.
+  // Each node is written as its rack, optionally its machine, and '-' if it is down.
   const cases: readonly (readonly [string, number[], number[]])[] = [
     ['a a b c', [1, 2, 3], [1, 3, 4]],
     ['a a b c-', [1, 2, 3], [1, 2, 3]],

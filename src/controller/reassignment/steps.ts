@@ -1,4 +1,4 @@
-// Plans the next step of each reassignment: which replica is swapped, and which partitions have their turn.
+// Plans the next step of each reassignment: which replica to swap, and which partitions may proceed now.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
@@ -9,11 +9,11 @@ import { withStep } from './transitions.ts'
 
 /** How the controller sees the nodes at this moment. */
 export interface NodeHealth {
-  /** Connected and not suspect: it can take a new replica. */
+  /** Whether the node is connected and not suspect, so that it can take a new replica. */
   isUp(node: NodeId): boolean
-  /** Connected: its replicas count towards a majority. */
+  /** Whether the node is connected, so that its replicas count towards a majority. */
   isReachable(node: NodeId): boolean
-  /** Not up for so long that a step which adds it is given up. */
+  /** Whether the node has been down so long that a step which adds it is abandoned. */
   isGone(node: NodeId): boolean
 }
 
@@ -29,7 +29,7 @@ type Topology = Pick<MetadataImage, 'members' | 'brokers'>
 export const hasMajority = (voters: readonly Voter[], isUp: (node: NodeId) => boolean): boolean =>
   2 * voters.filter(({ nodeId }) => isUp(nodeId)).length > voters.length
 
-/** The groups whose step is to be set or withdrawn, as they are afterwards. */
+/** Returns the new membership of each group whose step must be set or withdrawn. */
 export function planSteps(
   image: MetadataImage,
   { health, stepsPerNodeMax, stepId }: StepContext,
@@ -93,8 +93,9 @@ interface StepChoice {
 }
 
 /**
- * The voters after the next step; undefined: the group has to wait. One replica is swapped, added or removed, so that the old and the new
- * set both survive the death of any one node. One voter and three are a single step apart, since two can't heal a suspect replica.
+ * Returns the voters after the next step, or undefined if the group must wait. A step swaps, adds or removes one replica, so that
+ * both the old and the new set survive any single node failure. A change between one and three voters is a single step, because two
+ * voters cannot repair a suspect replica.
  */
 export function nextVoters(choice: StepChoice): readonly Voter[] | undefined {
   const { voters, health, canChange } = choice
@@ -123,7 +124,7 @@ function proposedVoters(choice: StepChoice): readonly Voter[] | undefined {
   const added = apart[0] ?? ready[0]
   if (added === undefined) return undefined
   const rackOf = ({ nodeId }: Voter): string | null | undefined => image.brokers.get(String(nodeId))?.rack
-  // The preferred leader is first among the voters, and goes last.
+  // The preferred leader is first among the voters, so it is removed last.
   const removed =
     neighbourOf(added) ?? down ?? removing.findLast((voter) => rackOf(voter) === rackOf(added)) ?? removing.at(-1)
   return [...voters.filter((voter) => voter !== removed), added]

@@ -9,7 +9,7 @@ import type { ConfigurationReport } from './commands.ts'
 import { areSameVoters, type GroupMembership, hasVoter, holdersOf, unionOf, without } from './membership.ts'
 
 export interface Moment {
-  /** For a step that is set by this decision (`stepIdOf`). */
+  /** The id for any step that this decision sets (`stepIdOf`). */
   readonly stepId: number
   readonly nowMs: number
 }
@@ -67,7 +67,7 @@ export function withReport(group: GroupMembership, report: ConfigurationReport, 
     return isKnown && epoch === group.epoch ? group : settled(recorded)
   }
   if (!areSameVoters(step.voters, report.voters)) {
-    // The group completed a withdrawn step. The current one was planned from other voters.
+    // The group completed a withdrawn step. The current step was planned from different voters, so withdraw it too.
     if (!isKnown) return withStep(recorded, recorded.voters, stepId)
   } else if (report.stepId === step.id) {
     const confirmed = { ...reassignment, step: undefined, superseded: [] }

@@ -1,4 +1,4 @@
-// An access rule is there from here on, or is gone.
+// The metadata record that adds or removes an ACL.
 
 import { assert } from '../../base/assert.ts'
 import { bool, field, int8, string } from '../../protocol/schema.ts'

@@ -1,4 +1,4 @@
-// A config of a node is set while it runs; null: it falls back to the default.
+// The metadata record that sets a dynamic broker config. A null value restores the default.
 
 import { field, nullable, string } from '../../protocol/schema.ts'
 import { withConfig } from './configs.ts'

@@ -1,4 +1,4 @@
-// A node says who it is and where it is found.
+// The metadata record that registers a node's identity and addresses.
 
 import { array, field, int32, nullable, string, struct } from '../../protocol/schema.ts'
 import { withRegistered } from '../members/member-records.ts'

@@ -1,4 +1,4 @@
-// The lease on the cluster's folder in the bucket, whole with each renewal.
+// The metadata record of the lease on the cluster's folder in the bucket. Each renewal stores the complete lease.
 
 import { assert } from '../../base/assert.ts'
 import { array, field, int64, string } from '../../protocol/schema.ts'

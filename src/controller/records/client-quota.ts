@@ -1,4 +1,4 @@
-// The quotas of one user, client id or address, all that it has from here on; none: it has none.
+// The metadata record that replaces all quotas of one user, client id or IP address. An empty list removes them.
 
 import { isQuotaEntityType, type QuotaEntity, quotaEntityKey } from '../../security/client-quota.ts'
 import { array, field, float64, nullable, string, struct } from '../../protocol/schema.ts'

@@ -1,4 +1,4 @@
-// The cluster is formed, and has its id.
+// The metadata record that forms the cluster and assigns its id.
 
 import { assert } from '../../base/assert.ts'
 import { field, string } from '../../protocol/schema.ts'

@@ -1,4 +1,4 @@
-// Configs that were set, by name, as a record changes them.
+// Applies a config record to a map of overrides. A null value removes the override.
 
 export function withConfig(
   configs: ReadonlyMap<string, string>,

@@ -1,5 +1,5 @@
-// What the credentials follow from that are shown to who logs in under a name that no user has: the same on all nodes, for ever. It is
-// written with the first user.
+// The metadata record with the seed for the decoy SCRAM credentials that are shown for unknown user names. It is written with the
+// first user, is the same on all nodes, and never changes.
 
 import { bytes, field } from '../../protocol/schema.ts'
 import { define, form } from './definition.ts'

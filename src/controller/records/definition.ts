@@ -1,5 +1,5 @@
-// What a kind of record of the metadata log is, in one place: its number and fields in the log, what it does to the state, what of the
-// state a snapshot says with it, and who is told. `metadata-records.ts` lists the kinds; where one lacks something, it does not compile.
+// The definition of a metadata record type: its id and fields, how it is applied, how it appears in snapshots, and what listeners are
+// notified of. `metadata-records.ts` lists the types. An incomplete definition does not compile.
 
 import type { NodeId } from '../../base/brand.ts'
 import type { LevelRange } from '../../base/format-level.ts'
@@ -9,21 +9,21 @@ import type { MetadataChange, MetadataImage, TopicImage } from '../metadata/meta
 import type { MetadataState } from '../metadata/metadata-state.ts'
 
 export interface RecordDefinition<Fields> {
-  /** Names the kind in the log: never changed, never used again. */
+  /** Identifies the record type in the log. Never changed and never reused. */
   readonly id: number
   readonly form: Form<Fields>
-  /** People are not shown what is in it, but that it is there. */
+  /** The record's content is hidden from users, but its existence is not. */
   readonly isSecret?: true
-  /** Why this build can't go on past such a record, and what to do. */
+  /** Returns why this build cannot replay past this record and what to do, or undefined if it can. */
   readonly problem?: (fields: Fields, known: LevelRange) => string | undefined
-  /** Asserts what the commands that wrote the record made sure of. */
+  /** Returns the new state, asserting the preconditions that the record's command checked. */
   readonly apply: (state: MetadataState, fields: Fields) => MetadataState
-  /** The records of this kind from which, after those of the kinds listed before it, the same state is built. */
+  /** The records of this type that rebuild the state in a snapshot, when applied after the types listed before it. */
   readonly snapshot:
     | { readonly ofCluster: (image: MetadataImage) => readonly Fields[] }
     | { readonly ofTopic: (topic: TopicImage, image: MetadataImage) => readonly Fields[] }
     | 'nothing'
-  /** What listeners hear of it: the id of the topic that it changes, or what else of the cluster it changes. */
+  /** What listeners are notified of: the id of the topic that the record changes, or the MetadataChange flag to set. */
   readonly changes: ((fields: Fields) => string) | ChangedPart | 'nothing'
 }
 
@@ -31,13 +31,13 @@ type ChangedPart = keyof {
   [K in keyof MetadataChange as MetadataChange[K] extends boolean ? K : never]: true
 }
 
-/** The fields as they are in the log, with their version before them. */
+/** Encodes and decodes a record's fields, prefixed with their version. */
 export interface Form<Fields> {
   encode(fields: Fields): Uint8Array
   decode(bytes: Uint8Array): Fields
 }
 
-/** Keeps the types of the fields to the definition. */
+/** An identity function that infers the definition's field types. */
 export function define<Fields>(definition: RecordDefinition<Fields>): RecordDefinition<Fields> {
   return definition
 }
@@ -45,8 +45,8 @@ export function define<Fields>(definition: RecordDefinition<Fields>): RecordDefi
 type FieldsOf<F extends readonly Field[]> = Out<ReturnType<typeof struct<F>>>
 
 /**
- * `name` is for errors. `read`: the first and the last version that this build reads. `written` is an earlier one until the level is in
- * force from which every node reads the last.
+ * Builds a record codec. `name` appears in errors. `read` is the range of versions that this build reads. `written` stays at an
+ * earlier version until the active feature level guarantees that every node reads the latest.
  */
 export function form<const F extends readonly Field[]>(
   name: string,
@@ -56,7 +56,7 @@ export function form<const F extends readonly Field[]>(
     written = 0,
   }: { readonly read?: readonly [min: number, max: number]; readonly written?: number } = {},
 ): Form<FieldsOf<F>> {
-  // Who writes a record gives all of its fields, also those that the codec would let them leave out.
+  // Writers must supply every field, including those that the codec treats as optional.
   const message = versioned({ name, versions: read, flexibleSince: 0, fields }) as unknown as MessageFormat<
     FieldsOf<F>,
     FieldsOf<F>

@@ -1,4 +1,4 @@
-// A delegation token is there from here on, is good for longer or shorter, or is gone.
+// The metadata record that creates a delegation token, changes its expiry, or removes it.
 
 import { array, field, int64, nullable, string, struct } from '../../protocol/schema.ts'
 import { define, form } from './definition.ts'

@@ -1,5 +1,5 @@
-// In snapshots alone: the directories of a topic's partitions from `first` on. Those of a node that was registered after the topic was made
-// are not the ones that its partitions were made with (law R7).
+// A snapshot-only record with the directory ids of a topic's partitions, from index `first` on. It is needed if a node registered
+// after the topic was created, because the partitions must keep the directory ids that they were created with (law R7).
 
 import { array, field, int32, string, uuid } from '../../protocol/schema.ts'
 import { define, form } from './definition.ts'

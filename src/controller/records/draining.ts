@@ -1,4 +1,4 @@
-// An operator's intent: the node is to lead nothing, or may lead again.
+// The metadata record that drains a node of its leaderships, or undoes the drain.
 
 import { bool, field } from '../../protocol/schema.ts'
 import { define, form, nodeId } from './definition.ts'

@@ -1,4 +1,4 @@
-// A feature is at a level. That of the formats has a record of its own since its second one (`level.ts`).
+// The metadata record that sets a feature's level. From level 2 on, the cluster's feature level has its own record (`level.ts`).
 
 import { LEVEL_FEATURE } from '../../base/format-level.ts'
 import { field, int16, string } from '../../protocol/schema.ts'

@@ -1,4 +1,4 @@
-// A config of a group is set; null: it falls back to the default. The group need not exist.
+// The metadata record that sets a group config. A null value restores the default. The group need not exist.
 
 import { field, nullable, string } from '../../protocol/schema.ts'
 import { withConfig } from './configs.ts'

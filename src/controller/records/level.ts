@@ -1,5 +1,5 @@
-// Formats of this level may be written from here on (`base/format-level.ts`). It is a record of its own, and the first of its level, so
-// that builds without levels refuse it: they would read a feature and go on among formats that they don't know.
+// The metadata record that activates a feature level (`base/format-level.ts`). It has its own type and precedes all other records of
+// its level, so that builds without feature levels reject it. They would accept a feature record and then meet unknown formats.
 
 import { assert } from '../../base/assert.ts'
 import { Level, LEVEL_FEATURE, levelProblem } from '../../base/format-level.ts'

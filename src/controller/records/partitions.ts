@@ -1,4 +1,4 @@
-// A topic gets further partitions, after those it has.
+// The metadata record that adds partitions to a topic.
 
 import { array, field, uuid } from '../../protocol/schema.ts'
 import { define, form, nodeId } from './definition.ts'

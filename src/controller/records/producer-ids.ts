@@ -1,4 +1,4 @@
-// Producer ids are given away: all below `next`.
+// The metadata record that marks all producer ids below `next` as allocated.
 
 import { assert } from '../../base/assert.ts'
 import { field, int64 } from '../../protocol/schema.ts'

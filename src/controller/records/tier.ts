@@ -1,5 +1,4 @@
-// What the bucket has of one log, all of it anew with each change. It stays when its topic is deleted, since its objects have to be deleted
-// after that.
+// The metadata record with a log's complete tiered storage state. The state outlives its topic, because the objects are deleted afterwards.
 
 import { asLeaderEpoch, asLogId, asOffset, type LogId } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
@@ -11,7 +10,7 @@ export const tier = define({
   form: form('TierRecord', [
     field('topicId', uuid),
     field('partition', int32),
-    /** The one in force. Where there is no `tier`, the last one that was; null where nobody can ask for a first one again. */
+    /** The active manifest. Without `tier`, the last active one, or null if the log can never be tiered again. */
     field('manifest', nullable(string)),
     field(
       'tier',
@@ -23,7 +22,7 @@ export const tier = define({
           field('endOffset', int64),
           field('segments', int32),
           field('bytes', int64),
-          /** -1: there is none. */
+          /** -1 if unset. */
           field('endedAt', int64),
         ]),
       ),
@@ -65,7 +64,7 @@ export function inTierRecord(log: LogId, manifest: string | null, state: TierSta
   return { topicId, partition, manifest, tier: { epoch, start, ...position, segments, bytes, endedAt } }
 }
 
-/** Ids of topics may have a '-' of their own. */
+/** Splits a log id at its last '-', because topic ids may contain '-' too. */
 export function partitionOfLog(log: LogId): { readonly topicId: string; readonly partition: number } {
   const at = log.lastIndexOf('-')
   return { topicId: log.slice(0, at), partition: Number(log.slice(at + 1)) }

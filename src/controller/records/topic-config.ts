@@ -1,4 +1,4 @@
-// A config of a topic is set; null: it falls back to the default.
+// The metadata record that sets a topic config. A null value restores the default.
 
 import { field, nullable, string, uuid } from '../../protocol/schema.ts'
 import { withConfig } from './configs.ts'

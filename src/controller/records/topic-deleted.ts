@@ -1,4 +1,4 @@
-// A topic is deleted.
+// The metadata record that deletes a topic.
 
 import { asLogId } from '../../base/brand.ts'
 import { field, uuid } from '../../protocol/schema.ts'

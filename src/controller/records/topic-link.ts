@@ -40,7 +40,7 @@ export const topicLink = define({
   changes: 'nothing',
 })
 
-/** What fencing and promotion rest on (decision 0052). */
+/** Asserts the invariants that fencing and promotion rely on (decision 0052). */
 function assertSuccessor(before: TopicLink | undefined, after: TopicLink): void {
   assert(after.phase >= LinkPhase.linked && after.phase <= LinkPhase.promoted, 'a link has an unknown phase')
   if (before === undefined) return
@@ -53,7 +53,7 @@ function assertSuccessor(before: TopicLink | undefined, after: TopicLink): void 
   else assert(before.phase === LinkPhase.linked, 'a generation begins after the promotion')
 }
 
-/** The partitions of each record; there is at least one record. */
+/** Splits the partitions into one list per record. Always returns at least one list. */
 export function inLinkRecords<T>(partitions: readonly T[]): (readonly T[])[] {
   return partitions.length === 0 ? [[]] : inRecords(partitions).map(({ piece }) => piece)
 }

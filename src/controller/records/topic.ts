@@ -1,4 +1,4 @@
-// A topic is created, with its first partitions.
+// The metadata record that creates a topic with its first partitions.
 
 import { assert } from '../../base/assert.ts'
 import { array, bool, field, string, uuid } from '../../protocol/schema.ts'

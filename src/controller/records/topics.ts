@@ -1,11 +1,11 @@
-// What the records of topics share: how topics and partitions are found in the state and put into it.
+// Helpers shared by the topic record types, to look up and store topics and partitions in the state.
 
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.ts'
 import type { MetadataState } from '../metadata/metadata-state.ts'
 
-/** Of one record. The codec takes only so many array elements; a topic with more partitions takes several records. */
+/** The codec limits the length of arrays, so a topic with more partitions needs several records. */
 export const PARTITIONS_PER_RECORD_MAX = 10_000
 
 export function inRecords<T>(all: readonly T[]): { readonly first: number; readonly piece: readonly T[] }[] {
@@ -25,7 +25,7 @@ export function withTopic(state: MetadataState, topic: TopicImage): MetadataStat
   return { ...state, topics: state.topics.with(topic.name, topic), topicsById: state.topicsById.with(topic.id, topic) }
 }
 
-/** The directories are those that are registered at this point of the log, the same on every node. */
+/** Uses the directory ids that are registered at this point in the log, so the result is the same on every node. */
 export function newPartitions(
   state: MetadataState,
   assignments: readonly (readonly NodeId[])[],

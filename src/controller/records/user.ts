@@ -1,4 +1,4 @@
-// Somebody may log in, or no longer: all credentials that the user has from here on. One with none is no user.
+// The metadata record that replaces all of a user's SCRAM credentials. An empty list deletes the user.
 
 import {
   scramMechanismOf,
@@ -34,7 +34,7 @@ export const user = define({
     for (const { mechanism: number, iterations, ...keys } of credentials) {
       const mechanism = scramMechanismOf(number)
       if (mechanism === undefined) throw new Error(`user ${name}: no mechanism ${number}`)
-      // What was read is a view of the whole batch.
+      // Copy the bytes, because the decoded arrays are views into the whole batch.
       const [salt, storedKey, serverKey] = [keys.salt, keys.storedKey, keys.serverKey].map((view) => view.slice()) as [
         Uint8Array,
         Uint8Array,

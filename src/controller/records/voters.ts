@@ -1,4 +1,4 @@
-// The voters of a Raft group, or its reassignment, change. Each record holds the group's whole membership, so replay needs no history.
+// The metadata records that change a Raft group's voters or reassignment. Each holds the complete membership, so replay needs no history.
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
@@ -16,13 +16,13 @@ const voterSet = array(struct([field('nodeId', nodeId), field('directoryId', str
 const stored = struct([
   field('initial', voterSet),
   field('voters', voterSet),
-  /** -1: none. */
+  /** -1 if there is no epoch. */
   field('epoch', int32),
   field('startOffset', int64),
-  /** Empty: no reassignment. */
+  /** Empty if there is no reassignment. */
   field('target', voterSet),
   field('original', voterSet),
-  /** Empty: no step. */
+  /** Empty if there is no step. */
   field('step', voterSet),
   field('stepId', int64),
   field('superseded', voterSet),
@@ -123,7 +123,7 @@ const metadataGroupForm: Form<{ readonly membership: GroupMembership }> = {
   decode: (bytes) => ({ membership: fromStored(metadataForm.decode(bytes).membership) }),
 }
 
-/** Listeners compare `metadataGroup` of the two images. */
+/** Sets no change flag. Listeners detect it by comparing `metadataGroup` in the two images. */
 export const metadataVoters = define({
   id: 27,
   form: metadataGroupForm,

@@ -1,4 +1,4 @@
-// Test support: a real controller over a log in memory that the test drives.
+// Test support: a real controller on an in-memory log that the test drives.
 
 import { asNodeId } from '../../base/brand.ts'
 import { KNOWN_LEVELS, type LevelRange } from '../../base/format-level.ts'
@@ -48,7 +48,7 @@ export async function openController(
   return { controller, log, time }
 }
 
-/** The clock, timers and host of the virtual time, with random numbers that differ but repeat in every run. */
+/** The fake clock's clock, timers and host, plus a deterministic random number generator. */
 export function portsOf(time: FakeClock) {
   let state = 1
   const next = (): number => {

@@ -11,7 +11,7 @@ import { applyRecord, EMPTY_METADATA, type MetadataState } from '../metadata/met
 export class LoglessController extends CommandMethods {
   state: MetadataState = EMPTY_METADATA
   nowMs = 1_000
-  /** For each turn of the event loop that commands took, the number of results in the lists that were decided in it. */
+  /** The number of list results that were decided in each event loop turn. */
   readonly resultsPerTurn: number[] = [0]
   readonly #staticBroker: ReadonlyMap<string, string>
   #ids = 0

@@ -1,4 +1,4 @@
-// What every implementation of the clock, timer and randomness ports must do.
+// Contract tests for every implementation of the clock, timer and randomness ports.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -33,7 +33,7 @@ export function clockContract(name: string, withEnv: WithEnv): void {
     cancelled.cancel()
     soon.cancel()
     await new Promise<void>((resolve) => {
-      // Far apart, since a busy machine may run a real timer late.
+      // The delays are far apart, because a busy machine may run a real timer late.
       const other = timers.after(100, () => assert.fail('was cancelled by an earlier timer'))
       timers.after(2, () => other.cancel())
       timers.after(120, resolve)

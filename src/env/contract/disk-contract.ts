@@ -1,4 +1,4 @@
-// What every implementation of the disk port must do. Power cuts are the simulator's own tests.
+// Contract tests for every implementation of the disk port. Power cuts are tested only in the simulator.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,11 +7,11 @@ import { testBytes } from '../testing/test-bytes.ts'
 
 export interface DiskSubject {
   readonly disk: Disk
-  /** An empty directory, absolute. */
+  /** The absolute path of an empty directory. */
   readonly root: string
 }
 
-/** Gives the body a fresh subject and returns when the body has settled. */
+/** Runs `body` with a fresh disk and resolves when it has settled. */
 export type WithDisk = (body: (subject: DiskSubject) => Promise<void>) => Promise<void>
 
 export function diskContract(name: string, withDisk: WithDisk): void {
@@ -124,7 +124,7 @@ function contentContract(check: Check): void {
     const file = await disk.open(`${root}/a`, 'create')
     const createdMs = (await disk.modifiedMs(`${root}/a`)) ?? 0
     let writtenMs = createdMs
-    // Kernels take the time of their last tick.
+    // Kernels stamp files with the time of their last tick, so write until the time changes.
     for (let i = 0; i < 10_000 && writtenMs === createdMs; i++) {
       await file.write([testBytes(1)], i)
       writtenMs = (await disk.modifiedMs(`${root}/a`)) ?? 0

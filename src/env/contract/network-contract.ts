@@ -1,4 +1,4 @@
-// What every implementation of the network port must do. Partitions and resets are the simulator's own tests.
+// Contract tests for every implementation of the network port. Partitions and resets are tested only in the simulator.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -11,13 +11,13 @@ import { sendIntoRoom } from './room-contract.ts'
 export interface NetworkSubject {
   readonly server: Env
   readonly client: Env
-  /** The server's address as both name it. */
+  /** The server's host name, valid on both sides. */
   readonly host: string
 }
 
 export type WithNetwork = (body: (subject: NetworkSubject) => Promise<void>) => Promise<void>
 
-/** `usesRoom`: false for a network that takes no notice of where a receiver wants its bytes, as it may. */
+/** `usesRoom` is false for a network that ignores the receiver's `room` buffers, which is allowed. */
 export function networkContract(name: string, withNetwork: WithNetwork, { usesRoom = true } = {}): void {
   const check = (what: string, body: (subject: NetworkSubject) => Promise<void>): void => {
     test(`${name}: ${what}`, () => withNetwork(body))
@@ -37,7 +37,7 @@ export function networkContract(name: string, withNetwork: WithNetwork, { usesRo
 
 type Check = (what: string, body: (subject: NetworkSubject) => Promise<void>) => void
 
-/** One end of a connection with what came out of it. */
+/** One end of a connection, with everything that it has received. */
 class End {
   readonly connection: Connection
   readonly chunks: Uint8Array[] = []

@@ -1,4 +1,4 @@
-// What every implementation of the outgoing HTTP port must do.
+// Contract tests for every implementation of the outgoing HTTP port.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,13 +7,13 @@ import type { OutgoingAnswer, OutgoingBody, OutgoingHttp, OutgoingRequest } from
 
 export interface OutgoingHttpSubject {
   readonly http: OutgoingHttp
-  /** Of a server that answers by `answerOf`, without a path. */
+  /** The base URL of a server that responds according to `answerOf`. */
   readonly url: string
-  /** Where nobody listens. */
+  /** A URL on which nothing listens. */
   readonly nowhere: string
 }
 
-/** Undefined: never. */
+/** The test server's response for `path`, or undefined if it never responds. */
 export function answerOf(
   path: string,
   body: Uint8Array = new Uint8Array(),
@@ -46,7 +46,7 @@ export function outgoingHttpContract(
   name: string,
   withHttp: (body: (subject: OutgoingHttpSubject) => Promise<void>) => Promise<void>,
 ): void {
-  test(`${name}: one request, one answer, within its bounds`, () =>
+  test(`${name}: a request gets one response, within its size and time limits`, () =>
     withHttp(async ({ http, url, nowhere }) => {
       const bounds = { timeoutMs: 5_000, bytesMax: 1_000 }
       const ask = async (path: string, more: Partial<OutgoingRequest> = {}) => {
@@ -65,7 +65,7 @@ export function outgoingHttpContract(
       await assert.rejects(http.send({ url: nowhere, ...bounds }), fails('ECONNREFUSED'))
     }))
 
-  test(`${name}: bodies in pieces`, () =>
+  test(`${name}: request bodies can be streamed`, () =>
     withHttp(async ({ http, url }) => {
       const send = (more: Partial<OutgoingRequest>): Promise<OutgoingAnswer> => {
         const bounds = { timeoutMs: 5_000, timesPauses: true, bytesMax: 1 << 20 }

@@ -1,4 +1,4 @@
-// What a connection must do for a receiver that says where its bytes belong.
+// Contract test for connections whose receiver supplies its own buffers through `room`.
 
 import assert from 'node:assert/strict'
 import { putBytes } from '../../base/put-bytes.ts'
@@ -6,17 +6,17 @@ import type { Connection } from '../network.ts'
 import type { NetworkSubject } from './network-contract.ts'
 
 const SENT_BYTES = 3_000_000
-/** Room is given up to the next multiple of this, as if frames ended there. */
+/** Each supplied buffer ends at the next multiple of this size, as if frames ended there. */
 const FRAME_BYTES = 300_000
 
 interface Receiving {
-  /** The receiver pauses after so many chunks, again and again. */
+  /** The receiver pauses after every this many chunks. */
   readonly pauseEvery?: number
-  /** It is called when a chunk has come in its place. */
+  /** Called when a chunk was read directly into the receiver's buffer. */
   readonly onPlaced?: () => void
 }
 
-/** Resolves with the share of the bytes that came in their place. */
+/** Sends test data and returns the fraction of bytes that were read directly into the receiver's buffer. */
 export async function sendIntoRoom(
   { server, client, host }: NetworkSubject,
   { pauseEvery = Infinity, onPlaced }: Receiving = {},

@@ -1,4 +1,4 @@
-// What the network port must do with a key that both sides share, in every implementation of it.
+// Contract tests for pre-shared key encryption in every implementation of the network port.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import type { WithNetwork } from './network-contract.ts'
 const KEY = new Uint8Array(SHARED_KEY_BYTES).fill(7)
 const OTHER = new Uint8Array(SHARED_KEY_BYTES).fill(8)
 
-/** What comes out of a connection until it ends. */
+/** Collects the text that a connection receives until it closes. */
 function heardOf(connection: Connection, onText = (_: string): void => {}): Promise<string> {
   let text = ''
   return new Promise((resolve) => {
@@ -24,7 +24,7 @@ function heardOf(connection: Connection, onText = (_: string): void => {}): Prom
 }
 
 export function sharedKeyContract(name: string, withNetwork: WithNetwork): void {
-  test(`${name}: a port with a key takes who knows it, and who speaks in the clear`, () =>
+  test(`${name}: a listener with a key accepts clients with that key and plaintext clients`, () =>
     withNetwork(async ({ server, client, host }) => {
       const refused: string[] = []
       const accepted: (boolean | undefined)[] = []
@@ -58,7 +58,7 @@ export function sharedKeyContract(name: string, withNetwork: WithNetwork): void 
       await listener.close()
     }))
 
-  test(`${name}: who encrypts does not get through to a port that does not`, () =>
+  test(`${name}: an encrypting client cannot connect to a plaintext listener`, () =>
     withNetwork(async ({ server, client, host }) => {
       const listener = await server.network.listen({ host, port: 0 }, (connection) => {
         void heardOf(connection, () => connection.destroy())

@@ -1,4 +1,4 @@
-// What the network port must do with certificates, in every implementation of it.
+// Contract tests for TLS in every implementation of the network port.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,12 +8,12 @@ import { type ConnectTls, type ListenTls, type TlsIdentity } from '../tls.ts'
 import type { WithNetwork, NetworkSubject } from './network-contract.ts'
 
 export interface TlsSubject {
-  /** An authority's certificate, and what it signed. */
+  /** The CA certificate that signed the next three identities. */
   readonly authority: Uint8Array
   readonly server: TlsIdentity
   readonly renewed: TlsIdentity
   readonly client: TlsIdentity
-  /** Signed by nobody whom the others know. */
+  /** An identity that the CA did not sign. */
   readonly stranger: TlsIdentity
 }
 
@@ -23,7 +23,7 @@ interface Heard {
   readonly ended: Promise<void>
 }
 
-/** Takes the connection, and what comes out of it. */
+/** Starts the connection and collects the text that it receives. */
 function hear(connection: Connection, onText: (heard: Heard) => void = () => {}): Heard {
   const { promise: ended, resolve } = Promise.withResolvers<void>()
   const heard: Heard = { connection, text: '', ended }
@@ -37,7 +37,7 @@ function hear(connection: Connection, onText: (heard: Heard) => void = () => {})
   return heard
 }
 
-/** A listener that answers the greeting in upper case, and ends. */
+/** Starts a listener that echoes the greeting in upper case and then closes the connection. */
 async function shouting({ server, host }: NetworkSubject, tls: ListenTls) {
   const accepted: Connection[] = []
   const listener = await server.network.listen(
@@ -63,7 +63,7 @@ export function tlsContract(name: string, withNetwork: WithNetwork, certificates
   const check = (what: string, body: (subject: NetworkSubject) => Promise<void>): void => {
     test(`${name}: ${what}`, () => withNetwork(body))
   }
-  /** What came back; '' where the connection came to nothing. */
+  /** Sends the greeting and returns the reply, whose text is '' if the connection closed without one. */
   const say = async (
     { client: from }: NetworkSubject,
     to: { readonly host: string; readonly port: number },
@@ -103,13 +103,13 @@ export function tlsContract(name: string, withNetwork: WithNetwork, certificates
     })
     for (const identity of [undefined, stranger]) {
       const shown = identity === undefined ? {} : { identity }
-      // The client may think that it is through until it hears otherwise.
+      // The client may finish its side of the handshake before it learns of the rejection.
       const heard = await say(subject, listener.address, { authorities: authority, ...shown }).catch((error: unknown) =>
         assert.ok(error instanceof NetError),
       )
       assert.equal(heard?.text ?? '', '')
     }
-    // One that speaks in the clear.
+    // A plaintext client.
     assert.equal((await say(subject, listener.address))?.text, '')
     assert.deepEqual([accepted.length, refused.length], [0, 3])
     const through = await say(subject, listener.address, { authorities: authority, identity: client })

@@ -1,4 +1,4 @@
-// An authority that signs certificates for nodes and clients (X.509 version 3, RFC 5280, written in DER).
+// A certificate authority (CA) that signs certificates for nodes and clients (X.509 version 3, RFC 5280, DER-encoded).
 
 import {
   createHash,
@@ -22,13 +22,13 @@ const UTF8_STRING = 0x0c
 const UTC_TIME = 0x17
 const LONG_TIME = 0x18
 const BOOLEAN = 0x01
-/** Context-specific, constructed. */
+/** Context-specific, constructed DER tags. */
 const VERSION = 0xa0
 const EXTENSIONS = 0xa3
-/** In a SubjectAltName. */
+/** DER tags within a SubjectAltName. */
 const DNS_NAME = 0x82
 const IP_ADDRESS = 0x87
-/** In an AuthorityKeyIdentifier. */
+/** The DER tag within an AuthorityKeyIdentifier. */
 const KEY_ID = 0x80
 
 const TRUE = der(BOOLEAN, [Buffer.of(0xff)])
@@ -42,12 +42,12 @@ const EXTENDED_KEY_USAGE = objectId('551d25')
 const FOR_SERVERS = objectId('2b06010505070301')
 const FOR_CLIENTS = objectId('2b06010505070302')
 const ECDSA_WITH_SHA256 = der(SEQUENCE, [objectId('2a8648ce3d040302')])
-/** Bits, the first one highest: signing certificates and lists of revoked ones; signing handshakes. */
+/** KeyUsage bit strings, most significant bit first: keyCertSign with cRLSign, and digitalSignature. */
 const SIGNS_CERTIFICATES = Buffer.of(1, 0x06)
 const SIGNS_HANDSHAKES = Buffer.of(7, 0x80)
 
 const DAY_MS = 86_400_000
-/** Clocks differ. */
+/** Certificates are backdated by this much to allow for clock skew. */
 const BEFORE_MS = DAY_MS
 
 /** A certificate and its key, each in PEM. */
@@ -57,7 +57,7 @@ export interface Issued {
 }
 
 export interface IssueOptions {
-  /** Names and addresses under which clients reach its owner. */
+  /** The host names and IP addresses at which clients reach the certificate's owner. */
   readonly hosts: readonly string[]
   readonly days: number
 }
@@ -84,7 +84,7 @@ export class CertificateAuthority implements Issued {
     return new CertificateAuthority(name, privateKey, certificate)
   }
 
-  /** One that was made here before; undefined where it is another's, or the two do not belong together. */
+  /** Loads a CA that `make` created. Returns undefined if it is not such a CA, or the key does not match the certificate. */
   static from({ certificate, key }: Issued): CertificateAuthority | undefined {
     try {
       const known = new X509Certificate(certificate)
@@ -93,7 +93,7 @@ export class CertificateAuthority implements Issued {
       const isOurs = own.asymmetricKeyType === 'ec' && known.ca && known.checkPrivateKey(own)
       return name !== undefined && isOurs ? new CertificateAuthority(name, own, certificate) : undefined
     } catch {
-      // Node's errors say only that a text is no certificate or key.
+      // Node's error says only that the text is not a certificate or key, so it is not worth reporting.
       return undefined
     }
   }
@@ -102,17 +102,20 @@ export class CertificateAuthority implements Issued {
     return pemOfKey(this.#key)
   }
 
-  /** Whether the text begins with a certificate that this authority signed. */
+  /** Whether this CA signed the first certificate in the PEM text. */
   hasSigned(certificate: string): boolean {
     try {
       return new X509Certificate(certificate).verify(createPublicKey(this.key))
     } catch {
-      // As in `from`.
+      // The text is not a certificate.
       return false
     }
   }
 
-  /** For a client, and where it has hosts also for a server: else whoever is called like a host could pose as it. */
+  /**
+   * Issues a client certificate. It is also valid for servers only if it has hosts, because otherwise a client named like a host
+   * could impersonate that host.
+   */
   issue(name: string, { hosts, days }: IssueOptions): Issued {
     const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
     const names = hosts.map((host) =>
@@ -129,7 +132,7 @@ export class CertificateAuthority implements Issued {
   }
 }
 
-/** For whom a certificate was issued, so that it can be issued anew. Fails with an Error where the text holds none. */
+/** The subject name and hosts of a certificate, for reissuing it. Throws if the text holds no certificate. */
 export function issuedTo(certificate: string): { readonly name: string; readonly hosts: string[] } {
   const { subject, subjectAltName = '' } = new X509Certificate(certificate)
   const hosts = subjectAltName.matchAll(/(?:DNS|IP Address):([^,\s]+)/g)
@@ -145,7 +148,7 @@ function certified(owner: Party, days: number, signer: Party, extensions: readon
   const nowMs = Date.now()
   const content = der(SEQUENCE, [
     der(VERSION, [der(INTEGER, [Buffer.of(2)])]),
-    // Not below 0, and no needless zeros before it.
+    // The serial number. Its first byte keeps it positive and free of leading zeros, as DER requires.
     der(INTEGER, [Buffer.concat([Buffer.of(0x40), randomBytes(15)])]),
     ECDSA_WITH_SHA256,
     nameOf(signer.name),
@@ -188,13 +191,13 @@ function nameOf(commonName: string): Buffer {
   return der(SEQUENCE, [der(SET, [der(SEQUENCE, [COMMON_NAME, text])])])
 }
 
-/** YYMMDDHHMMSSZ, and from 2050 on with the whole year. */
+/** Encodes a time as YYMMDDHHMMSSZ, or with a four-digit year from 2050 on. */
 function timeOf(ms: number): Buffer {
   const digits = new Date(ms).toISOString().replaceAll(/[-:T]|\.\d+/g, '')
   return digits < '2050' ? der(UTC_TIME, [Buffer.from(digits.slice(2))]) : der(LONG_TIME, [Buffer.from(digits)])
 }
 
-/** Any digest of the key will do. */
+/** The key identifier. Any digest of the key is valid. */
 function keyId(key: KeyObject): Buffer {
   const bytes = key.export({ type: 'spki', format: 'der' })
   return createHash('sha256').update(bytes).digest().subarray(0, 20)
@@ -204,10 +207,10 @@ function pemOfKey(key: KeyObject): string {
   return key.export({ type: 'pkcs8', format: 'pem' }).toString()
 }
 
-/** Of an IPv4 or IPv6 address. */
+/** The binary form of an IPv4 or IPv6 address. */
 function addressBytes(address: string): Buffer {
   if (isIP(address) === 4) return Buffer.from(address.split('.').map(Number))
-  // A URL writes it without an IPv4 address in its end.
+  // URL parsing normalizes a trailing dotted IPv4 part to hex groups.
   const [start = '', end] = new URL(`http://[${address}]`).hostname.slice(1, -1).split('::')
   const groups = (text = ''): string[] => text.split(':').filter((group) => group !== '')
   const [first, last] = [groups(start), groups(end)]

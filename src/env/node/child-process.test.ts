@@ -1,5 +1,4 @@
-// Child processes: what they say line by line, how they ended, and that nothing is left behind when we die, not even a
-// paused one.
+// Tests child processes: line-by-line output, exit status, and that no child outlives its parent, not even a paused one.
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
@@ -28,20 +27,20 @@ function run(script: string, program = '/bin/sh'): Run {
   return { child, lines, ended: ended.promise }
 }
 
-test('lines, the last one without its line feed too, and the exit code', async () => {
+test('output arrives line by line, including an unterminated last line, followed by the exit code', async () => {
   const { lines, ended } = run('echo "$GIVEN"; echo oops >&2; printf last; exit 3')
   assert.deepEqual(await ended, { code: 3, signal: null })
   assert.deepEqual(lines.toSorted(), ['err: oops', 'out: last', 'out: x y'])
 })
 
-test('a line without end comes in pieces', async () => {
+test('an overlong line arrives in pieces', async () => {
   const { lines, ended } = run('head -c 100000 /dev/zero | tr "\\0" x')
   await ended
   assert.ok(lines.length > 1)
   assert.equal(lines.map((line) => line.slice(5)).join('').length, 100_000)
 })
 
-test('signals, and a program that is not there', async () => {
+test('a fatal signal and a missing program are reported', async () => {
   const killed = run('read x')
   killed.child.signal('SIGKILL')
   assert.deepEqual(await killed.ended, { code: null, signal: 'SIGKILL' })
@@ -65,7 +64,7 @@ test('pause and resume', async () => {
   assert.deepEqual(await ended, { code: null, signal: 'SIGKILL' })
 })
 
-test('when we die, the children learn it, a paused one too', async () => {
+test('children notice when the parent dies, even a paused one', async () => {
   const module = join(import.meta.dirname, 'child-process.ts')
   const parent = spawn(
     process.execPath,

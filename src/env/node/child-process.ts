@@ -1,5 +1,5 @@
-// Processes that the development supervisor runs. Each holds a pipe from us as its standard input, so that it learns when
-// we are gone, however we died; that it then ends is for the program to do.
+// Child processes of the development supervisor. Each child's standard input is a pipe from the parent, so it notices when the parent
+// dies for any reason. The child program is responsible for exiting then.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 
@@ -7,28 +7,28 @@ export interface ChildSpec {
   readonly program: string
   readonly args: readonly string[]
   readonly environment: Readonly<Record<string, string | undefined>>
-  /** Without its line feed; a longer line than LINE_LENGTH_MAX comes in pieces. */
+  /** Called with each line, without its line feed. A line longer than LINE_LENGTH_MAX arrives in pieces. */
   readonly onLine: (line: string, from: 'out' | 'err') => void
-  /** Once, after the last line. */
+  /** Called once, after the last line. */
   readonly onExit: (how: ChildExit) => void
 }
 
 export interface ChildExit {
-  /** Null when a signal ended it, or it could not be started. */
+  /** The exit code, or null if the process was killed by a signal or could not be started. */
   readonly code: number | null
   readonly signal: string | null
-  /** Why it could not be started. */
+  /** Why the process could not be started. */
   readonly error?: string
 }
 
 export type ChildSignal = 'SIGTERM' | 'SIGKILL'
 
 export interface Child {
-  /** Undefined where it could not be started. */
+  /** Undefined if the process could not be started. */
   readonly pid: number | undefined
-  /** Nothing happens where it has ended already. */
+  /** Does nothing if the process has already exited. */
   signal(name: ChildSignal): void
-  /** SIGSTOP. Should we die, it goes on, and so learns that we are gone. */
+  /** Sends SIGSTOP. If the parent dies, a guard resumes the child so that it can notice. */
   pause(): void
   resume(): void
 }
@@ -37,7 +37,7 @@ const LINE_LENGTH_MAX = 16 * 1024
 
 export function startChild(spec: ChildSpec): Child {
   const child = spawn(spec.program, spec.args, { stdio: ['pipe', 'pipe', 'pipe'], env: { ...spec.environment } })
-  // A write error of the pipe says that the child is gone, which `exit` says too.
+  // A write error on the pipe means that the child has exited, which `exit` also reports.
   child.stdin.on('error', () => undefined)
   const flushOut = readLines(child.stdout, (line) => spec.onLine(line, 'out'))
   const flushErr = readLines(child.stderr, (line) => spec.onLine(line, 'err'))
@@ -72,7 +72,7 @@ export function startChild(spec: ChildSpec): Child {
   }
 }
 
-/** Waits for the end of its input, which comes when we die, and then signals the process. */
+/** Starts a shell that sends `signal` to `pid` when this process dies, which it detects by the end of its standard input. */
 export function startGuard(pid: number, signal: 'CONT' | 'KILL'): ChildProcess {
   const script = `trap '' INT TERM HUP; read _; kill -${signal} ${pid}`
   const guard = spawn('/bin/sh', ['-c', script], { stdio: ['pipe', 'ignore', 'ignore'] })
@@ -81,7 +81,7 @@ export function startGuard(pid: number, signal: 'CONT' | 'KILL'): ChildProcess {
   return guard
 }
 
-/** Returns the function that hands out what came after the last line feed. */
+/** Splits a stream into lines. Returns a function that flushes an unterminated last line. */
 function readLines(stream: NodeJS.ReadableStream, onLine: (line: string) => void): () => void {
   let rest = ''
   stream.setEncoding('utf8')

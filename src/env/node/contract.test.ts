@@ -1,4 +1,4 @@
-// The real ports pass the contract.
+// Runs the contract tests against the real ports.
 
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

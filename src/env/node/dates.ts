@@ -1,16 +1,16 @@
-// The clock of whoever sits at this machine. Of `Date` only what depends on its argument and the time zone alone.
+// Local time zone helpers. They use only the parts of `Date` that depend on their argument and the time zone, never the current time.
 
 import type { WritersClock } from '../../base/point-in-time.ts'
 
-/** What local time is ahead of UTC at a point in time. */
+/** The local time zone's offset from UTC at `atMs`, positive east of Greenwich. */
 export function localOffsetMs(atMs: number): number {
   return -new Date(atMs).getTimezoneOffset() * 60_000
 }
 
-/** For files, which are read later than they were written. */
+/** A clock without a current time, for parsing times in files, which are read later than they were written. */
 export const localClock: WritersClock = { nowMs: undefined, offsetMs: localOffsetMs }
 
-/** `2026-01-31 12:00:00 +01:00`; thousandths of a second where there are some. */
+/** Formats a local time as `2026-01-31 12:00:00 +01:00`, with milliseconds if they are not zero. */
 export function formatLocalTime(timeMs: number): string {
   const minutes = Math.round(localOffsetMs(timeMs) / 60_000)
   const local = new Date(timeMs + minutes * 60_000).toISOString()

@@ -1,4 +1,4 @@
-// Node's file system errors as the disk port's.
+// Converts Node's file system errors to `DiskError`.
 
 import { DiskError, type DiskErrorCode } from '../disk.ts'
 
@@ -17,7 +17,7 @@ const CODES: Readonly<Record<string, DiskErrorCode>> = {
   ENOTEMPTY: 'ENOTEMPTY',
 }
 
-/** Keeps the system's own words as the detail. */
+/** Maps the error's code and keeps the OS message as the detail. */
 export function toDiskError(error: unknown, operation: string, path: string): DiskError {
   if (error instanceof DiskError) return error
   const code = error instanceof Error && 'code' in error ? String(error.code) : ''

@@ -1,7 +1,6 @@
-// A lock on a file that the kernel releases however its holder dies. Node itself has no file locks; SQLite takes them
-// (fcntl on Linux and macOS, LockFileEx on Windows), also between two connections of one process. The lock file is an
-// otherwise empty SQLite database held in an open write transaction; its `user_version` is the holder's process id, which
-// others may read meanwhile.
+// A file lock that the kernel releases when its holder dies for any reason. Node has no file locks, so this uses SQLite's (fcntl on
+// Linux and macOS, LockFileEx on Windows), which also work between two connections of one process. The lock file is an otherwise
+// empty database with an open write transaction. Its `user_version` is the holder's process id, which others can still read.
 
 import type { DatabaseSync } from 'node:sqlite'
 import { DiskError } from '../disk.ts'
@@ -14,7 +13,7 @@ export function lockFile(path: string): { release(): void } {
   try {
     if (!begin(database)) throw new DiskError('LOCKED', 'lock', path, holderOf(database))
     recordHolder(database)
-    // The transaction that records the holder had to end; another process may have come first in between.
+    // Recording the holder committed the transaction, so another process may have taken the lock in between.
     if (!begin(database)) throw new DiskError('LOCKED', 'lock', path, holderOf(database))
   } catch (error) {
     database.close()
@@ -30,7 +29,7 @@ export function lockFile(path: string): { release(): void } {
 }
 
 function openDatabase(path: string): DatabaseSync {
-  // Loaded only here: of the commands only a starting node needs it.
+  // Loaded lazily, because only a starting node needs SQLite.
   const sqlite = process.getBuiltinModule('node:sqlite')
   try {
     return new sqlite.DatabaseSync(path, { timeout: 0 })
@@ -53,7 +52,7 @@ function recordHolder(database: DatabaseSync): void {
   try {
     database.exec(`PRAGMA user_version = ${process.pid}; COMMIT`)
   } catch {
-    // On a full disk the lock must still be taken; it only can't say who holds it.
+    // On a full disk the lock must still be taken, even though the holder cannot be recorded.
     if (database.isTransaction) database.exec('ROLLBACK')
   }
 }
@@ -64,7 +63,7 @@ function holderOf(database: DatabaseSync): string {
     if (pid === process.pid) return 'held by this process'
     return pid > 0 ? `held by process ${pid}` : 'held by another process'
   } catch {
-    // The holder is just writing its id.
+    // The holder is writing its id right now.
     return 'held by another process'
   }
 }

@@ -1,4 +1,4 @@
-// Files with a purpose: logs of bounded size, notes for one user, secrets.
+// Tests rotating log files, private files and secret files.
 
 import assert from 'node:assert/strict'
 import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
@@ -14,7 +14,7 @@ const folder = temporaryFolder('files')
 
 const fails = (code: DiskErrorCode) => (error: unknown) => error instanceof DiskError && error.code === code
 
-test('a log is never more than two files of the given size', () => {
+test('a log never exceeds two files of the given size', () => {
   const path = join(folder, 'log')
   const file = new RotatingFile(path, 100)
   const line = `${'x'.repeat(39)}\n`
@@ -28,7 +28,7 @@ test('a log is never more than two files of the given size', () => {
   assert.ok(kept.length >= 3 * line.length)
 })
 
-test('a new log begins a new file and keeps the one before', () => {
+test('opening a log starts a new file and keeps the previous one', () => {
   const path = join(folder, 'again')
   for (const text of ['first', 'second', 'third']) {
     const file = new RotatingFile(path, 1000)
@@ -40,7 +40,7 @@ test('a new log begins a new file and keeps the one before', () => {
   assert.throws(() => new RotatingFile(join(folder, 'none', 'log'), 1), fails('ENOENT'))
 })
 
-test('a note replaces the one before as a whole, and stays private', async () => {
+test('a private file is replaced atomically and stays private', async () => {
   const path = join(folder, 'note')
   assert.equal(await readPrivateFile(path), undefined)
   writeFileSync(path, 'anybody may read this', { mode: 0o644 })
@@ -53,7 +53,7 @@ test('a note replaces the one before as a whole, and stays private', async () =>
   await assert.rejects(writePrivateFile(join(folder, 'none', 'note'), ''), fails('ENOENT'))
 })
 
-test('a secret is read whole, with who else may read it', async () => {
+test('a secret file is read completely, and reports whether it is world-readable', async () => {
   const path = join(folder, 'secret')
   writeFileSync(path, 'sesame\n', { mode: 0o600 })
   assert.deepEqual(await readSecretFile(path), { text: 'sesame\n', worldReadable: false })

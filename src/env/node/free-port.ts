@@ -1,8 +1,8 @@
-// Whether one could listen on a port of this machine.
+// Checks whether a local port is free.
 
 import { createServer } from 'node:net'
 
-/** Whether nobody listens there; nobody is asked. */
+/** Whether the port is free. It tries to listen on the port and never connects to it. */
 export function isFree(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer()

@@ -4,12 +4,12 @@ import { test } from 'node:test'
 import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks'
 import { FLAGS, tuneGarbageCollector } from './garbage-collector.ts'
 
-/** Collections of the whole heap while buffers come and go, some of them staying a while, as with a busy node. */
+/** Counts full garbage collections while buffers are allocated and some are kept for a while, as on a busy node. */
 async function collections(): Promise<number> {
   let count = 0
   const observer = new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
-      // Node's types leave out what entries of this kind have.
+      // Node's types omit the `detail` of GC entries.
       const { kind } = (entry as PerformanceEntry & { readonly detail: { readonly kind: number } }).detail
       if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) count++
     }
@@ -32,14 +32,14 @@ if (process.argv[2] === 'count') {
   process.exit(0)
 }
 
-test('buffers that come and go begin fewer collections of the whole heap', () => {
-  // In a process with V8's defaults, which the tuning then does not outlive.
+test('with the tuning, short-lived buffers trigger fewer full collections', () => {
+  // Use a child process, which starts with V8's defaults and keeps the tuning out of this process.
   const counts = execFileSync(process.execPath, [import.meta.filename, 'count'], { encoding: 'utf8' })
   const [before, after] = JSON.parse(counts) as [number, number]
   assert.ok(after * 2 < before, `${after} of ${before}`)
 })
 
-test('V8 knows the flags', () => {
+test('V8 recognizes the flags', () => {
   const known = execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' })
   for (const flag of FLAGS) {
     const [name = ''] = flag.replace('--no-', '--').split('=')

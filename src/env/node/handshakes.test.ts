@@ -6,8 +6,8 @@ import * as tls from 'node:tls'
 import { boundHandshakes } from './handshakes.ts'
 import { TestAuthority } from './testing/certificates.ts'
 
-// The first one: what another leaves behind would be counted.
-test('a connection keeps the process from its end only once it got through', async (t) => {
+// This test must run first, because it would count the handles that other tests leave behind.
+test('a connection keeps the process alive only after its handshake', async (t) => {
   const server = createServer()
   const through = boundHandshakes(server, 2)
   server.listen(0, '127.0.0.1')
@@ -25,11 +25,11 @@ test('a connection keeps the process from its end only once it got through', asy
   assert.equal(count(), before + 1)
 })
 
-test('clients get in although others leave as many connections standing as there may be', async (t) => {
+test('clients can connect while idle connections fill the handshake limit', async (t) => {
   const { certificates, key } = new TestAuthority('authority').identity('server')
   const server = tls.createServer({ cert: Buffer.from(certificates), key: Buffer.from(key) })
   server.on('secureConnection', boundHandshakes(server, 2))
-  // Of connections that made room.
+  // Ignore the errors of evicted connections.
   server.on('tlsClientError', () => undefined)
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')

@@ -1,14 +1,14 @@
-// Connections that are not encrypted yet: nobody above the network port knows of them, and bounds them.
+// Limits pending TLS handshakes. Code above the network port never sees these connections, so it cannot limit them.
 
 import type { Server, Socket } from 'node:net'
 import { plainHost } from './plain-host.ts'
 
 /**
- * Returns what is to be told of each connection that got through. Where there are too many, the oldest makes room: a client needs a moment
- * for its handshake, and so gets through however many connections others leave standing.
+ * Returns a function to call for each socket whose handshake has completed. At the limit, the oldest pending connection is closed. A
+ * real client finishes quickly, so it succeeds however many idle connections others hold open.
  */
 export function boundHandshakes(server: Server, max: number): (socket: Socket) => void {
-  /** The oldest first. */
+  /** The pending connections, oldest first. */
   const underWay = new Map<string, Socket>()
   server.on('connection', (socket: Socket) => {
     const [oldest] = underWay
@@ -18,7 +18,7 @@ export function boundHandshakes(server: Server, max: number): (socket: Socket) =
     }
     const key = otherSideOf(socket)
     underWay.set(key, socket)
-    // Nobody above could end it where the process is to end.
+    // A pending handshake must not keep the process alive, because no caller could close it at shutdown.
     socket.unref()
     socket.once('close', () => {
       if (underWay.get(key) === socket) underWay.delete(key)
@@ -30,7 +30,7 @@ export function boundHandshakes(server: Server, max: number): (socket: Socket) =
   }
 }
 
-/** Names a connection, also once it is encrypted: then it is another socket with the same other side. */
+/** Identifies a connection by its remote address and port, which the TLS socket shares with the TCP socket beneath it. */
 export const otherSideOf = ({ remoteAddress, remotePort }: Pick<Socket, 'remoteAddress' | 'remotePort'>): string =>
   `${remoteAddress} ${remotePort}`
 
@@ -42,5 +42,5 @@ export function clientHostOf(socket: Socket & { readonly _parent?: Socket | null
   return plainHost(socket.remoteAddress ?? socket['_parent']?.remoteAddress)
 }
 
-/** Whether a connection that begins so is to be encrypted. No method of HTTP begins so, nor does a node that speaks in the clear. */
+/** Whether these first bytes start a TLS handshake. Neither an HTTP method nor a node's plaintext protocol starts with 0x16. */
 export const beginsTls = (beginning: Uint8Array): boolean => beginning[0] === 0x16

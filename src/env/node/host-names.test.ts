@@ -1,4 +1,4 @@
-// Names over real sockets: all of 127.0.0.0/8 is this machine's.
+// Tests host name resolution with real sockets. All of 127.0.0.0/8 is loopback.
 
 import assert from 'node:assert/strict'
 import type { LookupAddress } from 'node:dns'
@@ -13,7 +13,7 @@ import { NodeOutgoingHttp } from './node-outgoing-http.ts'
 const HOST = 'node-2.nodes.example'
 const TIMEOUT_MS = 5_000
 
-/** A name server whose answers the test gives, at once or never. */
+/** A fake DNS server that responds with the test's addresses, either immediately or not at all. */
 class NameServer {
   readonly addresses = new Map<string, readonly string[]>()
   readonly asked: string[] = []
@@ -33,7 +33,7 @@ class NameServer {
     else setImmediate(answer)
   }
 
-  /** It was silent, and answers what it was asked. */
+  /** Responds to the queries that arrived while the server was silent. */
   answerAll(): void {
     for (const answer of this.#unanswered.splice(0)) answer()
   }
@@ -57,7 +57,7 @@ const refuse = (connection: Connection): void => connection.destroy()
 const fails = (code: string, message: RegExp) => (error: unknown) =>
   error instanceof NetError && error.code === code && message.test(error.message)
 
-test('each connection goes where the name points to at that moment', async () => {
+test('each connection uses the address that the name currently resolves to', async () => {
   const { server, network } = world()
   const first = await network.listen({ host: '127.0.0.2', port: 0 }, refuse)
   const { port } = first.address
@@ -67,7 +67,7 @@ test('each connection goes where the name points to at that moment', async () =>
   server.addresses.set(HOST, ['127.0.0.3'])
   assert.equal(await connectedTo(network, port), '127.0.0.3')
   await first.close()
-  // Nobody listens at the first of them.
+  // Nothing listens on the first address.
   server.addresses.set(HOST, ['127.0.0.2', '127.0.0.3'])
   assert.equal(await connectedTo(network, port), '127.0.0.3')
   await second.close()
@@ -77,7 +77,7 @@ test('each connection goes where the name points to at that moment', async () =>
   )
 })
 
-test('requests over HTTP go there as well', async () => {
+test('HTTP requests resolve names the same way', async () => {
   const { server, names } = world()
   const http = new NodeOutgoingHttp(names)
   const answering = createServer((_, response) => response.end('there'))
@@ -92,7 +92,7 @@ test('requests over HTTP go there as well', async () => {
   answering.close()
 })
 
-test('a name that is not known is told from a name server that is silent', async () => {
+test('an unknown name is distinguished from a silent DNS server', async () => {
   const { server, network } = world()
   const to = { host: HOST, port: 1 }
   await assert.rejects(
@@ -104,7 +104,7 @@ test('a name that is not known is told from a name server that is silent', async
   await assert.rejects(network.connect(to), fails('ENOTFOUND', /the host name does not resolve/))
 })
 
-test('a silent name server gets few threads, and one question for each name', async () => {
+test('a silent DNS server blocks only a few threads and gets one query per name', async () => {
   const { server, network } = world(2)
   const ask = (host: string): Promise<unknown> =>
     network.connect({ host, port: 1 }, { timeoutMs: TIMEOUT_MS }).catch((error: unknown) => error)

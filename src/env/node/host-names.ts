@@ -1,8 +1,8 @@
-// The addresses of host names, looked up for each connection anew: a node may have another one after each start.
+// Resolves host names again for each connection, because a node may get a new address on every start.
 //
-// Only getaddrinfo knows all that a machine goes by: its hosts file, search domains and whatever else resolves names there. It can't be
-// ended, and blocks a thread of the pool that the disk uses as well until a name server answers. So the look-ups are bounded, and who asks
-// for a name that is being looked up already waits for the same answer.
+// Only getaddrinfo honours the machine's whole resolver setup, such as the hosts file and search domains. It can't be cancelled, and
+// it blocks a thread of the pool that the disk also uses until a DNS server responds. So concurrent lookups are limited, and callers
+// that request the same name share one lookup.
 
 import * as dns from 'node:dns'
 import { isIP, type LookupFunction } from 'node:net'
@@ -17,15 +17,15 @@ export type LookUp = (
   done: (error: NodeJS.ErrnoException | null, found: dns.LookupAddress[]) => void,
 ) => void
 
-/** What Node's sockets take to connect to. */
+/** The connect options for Node's sockets. */
 export interface Destination extends NetAddress {
-  /** Absent where `host` is an address. */
+  /** Absent if `host` is an IP address. */
   readonly lookup?: LookupFunction
-  /** How long each address may take while there is another one to try. */
+  /** The connect timeout for each address while another one remains to be tried. */
   readonly autoSelectFamilyAttemptTimeout?: number
 }
 
-/** An address that does not answer in this time is left for the next one. */
+/** The longest wait for one address before the next is tried. */
 const ATTEMPT_MS_MAX = 1_000
 
 interface Waiting {
@@ -36,9 +36,9 @@ interface Waiting {
 export class HostNames {
   readonly #lookUp: LookUp
   readonly #runningMax: number
-  /** By name: who waits for the answer to one look-up. */
+  /** The callers waiting for each name's pending lookup. */
   readonly #asked = new Map<string, Set<Waiting>>()
-  /** Names for which there was no room yet, in order. */
+  /** The names waiting for a free lookup slot, in order. */
   readonly #queue: string[] = []
   #running = 0
 
@@ -47,7 +47,7 @@ export class HostNames {
     this.#runningMax = runningMax
   }
 
-  /** Fails with NetError: ENOTFOUND where nobody knows the name, EAI_AGAIN where that can't be said yet. */
+  /** Resolves the host. Fails with `NetError`: ENOTFOUND if the name does not exist, or EAI_AGAIN on a temporary DNS failure. */
   destination({ host, port }: NetAddress, timeoutMs: number): Promise<Destination> {
     if (isIP(host) > 0) return Promise.resolve({ host, port })
     return new Promise((resolve, reject) => {
@@ -62,7 +62,7 @@ export class HostNames {
     })
   }
 
-  /** For sockets that others make. */
+  /** A `lookup` function for sockets that other code creates. */
   lookupWithin(timeoutMs: number): LookupFunction {
     return (host, options, done) =>
       this.#ask(host, timeoutMs, {
@@ -71,7 +71,7 @@ export class HostNames {
       })
   }
 
-  /** Tells all addresses there are, in the order in which they are to be tried: at least one. */
+  /** Passes all of the host's addresses (at least one) to `take`, in the order in which to try them. */
   #ask(host: string, timeoutMs: number, { take, fail }: Waiting): void {
     const waiting = this.#asked.get(host) ?? new Set()
     const ending = <T>(then: (value: T) => void) => {
@@ -82,7 +82,7 @@ export class HostNames {
       }
     }
     const one: Waiting = { take: ending(take), fail: ending(fail) }
-    // The look-up itself keeps the process from its end, which is longer than one would like.
+    // The timer is unref'd, because the lookup itself already keeps the process alive for longer than is desirable.
     const timeout = setTimeout(() => {
       one.fail(new NetError('EAI_AGAIN', `no DNS server responded within ${timeoutMs} ms`))
     }, timeoutMs).unref()
@@ -97,7 +97,7 @@ export class HostNames {
     while (this.#running < this.#runningMax) {
       const host = this.#queue.shift()
       if (host === undefined) return
-      // Who wanted to know may have given up.
+      // All callers may have timed out by now.
       if (this.#asked.get(host)?.size === 0) this.#asked.delete(host)
       else this.#begin(host)
     }
@@ -105,7 +105,7 @@ export class HostNames {
 
   #begin(host: string): void {
     this.#running += 1
-    // As Node's sockets do, it asks only for families of which this machine has an address.
+    // Like Node's sockets, request only the address families that this machine has configured.
     this.#lookUp(host, { all: true, hints: dns.ADDRCONFIG }, (error, found) => {
       this.#running -= 1
       const waiting = this.#asked.get(host) ?? []
@@ -127,7 +127,7 @@ function toNameError({ code = 'OTHER', message }: NodeJS.ErrnoException): NetErr
   return new NetError(code, code === 'EAI_AGAIN' ? 'no DNS server responds' : message)
 }
 
-/** In the form in which Node's sockets ask. */
+/** Wraps known addresses as a `lookup` function for Node's sockets. */
 function telling(found: readonly dns.LookupAddress[]): LookupFunction {
   return (_host, { all }, done) => {
     const [first] = found

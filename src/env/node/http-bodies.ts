@@ -14,7 +14,7 @@ const SMALL: Omit<LargeBodies, 'applies'> = {
 
 export class RequestBodies {
   readonly #large: LargeBodies | undefined
-  /** The bytes beyond HTTP_BODY_BYTES_MAX, by request and in total. */
+  /** The buffered bytes beyond HTTP_BODY_BYTES_MAX, per request and in total. */
   readonly #held = new Map<IncomingMessage, number>()
   #heldBytes = 0
 
@@ -22,7 +22,10 @@ export class RequestBodies {
     this.#large = large
   }
 
-  /** `gone`: the caller went away before it had sent all of it. A response: the body is refused. Call `release` in any case. */
+  /**
+   * Returns the body, an error response if it is rejected, or `gone` if the client disconnected first. Always call `release`
+   * afterwards.
+   */
   read(request: IncomingMessage, path: string): Promise<{ text: string } | HttpResponse | 'gone'> {
     const { bytesMax, refusal } = this.#large?.applies(path) === true ? this.#large : SMALL
     return new Promise((resolve) => {
@@ -31,7 +34,7 @@ export class RequestBodies {
       const refuse = (status: number, message: string): void => {
         request.off('data', onData)
         chunks.length = 0
-        // What is still to come of the body is discarded.
+        // The rest of the body is discarded, so close the connection.
         resolve({ ...refusal(status, message), headers: { connection: 'close' } })
       }
       const onData = (chunk: Uint8Array): void => {

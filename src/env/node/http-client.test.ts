@@ -1,4 +1,4 @@
-// A request reaches the HTTP port whole, and what goes wrong on the way is a NetError.
+// Tests that a request reaches the HTTP port intact, and that transport failures are `NetError`s.
 
 import assert from 'node:assert/strict'
 import { createServer } from 'node:net'
@@ -8,7 +8,7 @@ import { NetError } from '../network.ts'
 import { callHttp } from './http-client.ts'
 import { NodeHttp } from './node-http.ts'
 
-test('what is sent is what the other side sees', async (context) => {
+test('the server receives exactly what was sent', async (context) => {
   const seen: HttpRequest[] = []
   const listener = await new NodeHttp().listen({ host: '127.0.0.1', port: 0 }, async (request) => {
     seen.push(request)
@@ -38,7 +38,7 @@ test('what is sent is what the other side sees', async (context) => {
   await assert.rejects(callHttp(listener.address, call), code('ECONNREFUSED'))
 })
 
-test('a silent server is given up, a broken answer is an error', async () => {
+test('a silent server times out, and a broken response is an error', async () => {
   let answer: string | undefined
   const server = createServer((socket) => {
     socket.on('error', () => undefined)

@@ -1,4 +1,4 @@
-// One small HTTP request, for the command line's talk with a node.
+// Sends one small HTTP request. The CLI uses it to talk to a node.
 
 import { hostPort } from '../../base/hosts.ts'
 import type { NetAddress } from '../network.ts'
@@ -7,14 +7,14 @@ import { exchange } from './http-exchange.ts'
 
 export interface HttpCall {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
-  /** With the query. */
+  /** The path, including the query string. */
   readonly path: string
   /** Sent as JSON. */
   readonly body?: unknown
   readonly headers?: Readonly<Record<string, string>>
-  /** How long the node may be silent: a large response takes as long as it needs. */
+  /** The idle timeout. A large response may take longer in total. */
   readonly timeoutMs: number
-  /** Absent: it is sent as it is. */
+  /** Absent for plain HTTP. */
   readonly tls?: ConnectTls | undefined
 }
 
@@ -23,10 +23,10 @@ export interface HttpAnswer {
   readonly body: string
 }
 
-/** A page of partitions is a few MB at most. */
+/** A page of partitions is at most a few MB. */
 const ANSWER_BYTES_MAX = 64 * 1024 * 1024
 
-/** Fails with NetError: `ECONNREFUSED` when nothing was sent, `ETIMEDOUT` and others when nobody knows what was done. */
+/** Fails with `NetError`. After `ECONNREFUSED` nothing was sent. After `ETIMEDOUT` or any other code the outcome is unknown. */
 export async function callHttp(address: NetAddress, call: HttpCall): Promise<HttpAnswer> {
   const body = call.body === undefined ? undefined : JSON.stringify(call.body)
   const { status, body: answered } = await exchange({

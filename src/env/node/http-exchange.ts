@@ -1,4 +1,4 @@
-// One HTTP request and its answer, bounded in time and bytes.
+// One HTTP request and its response, with limits on time and size.
 
 import type { Agent, ClientRequest, IncomingMessage } from 'node:http'
 import { NetError } from '../network.ts'
@@ -9,31 +9,31 @@ import { toNetError } from './node-sockets.ts'
 import { connectOptionsOf } from './tls-options.ts'
 
 export interface Exchange {
-  /** Undefined: it is sent as it is. */
+  /** Undefined for plain HTTP. */
   readonly tls: ConnectTls | undefined
   readonly host: string
   readonly port: number
   readonly method: string
-  /** With the query, as it is sent. */
+  /** The raw path, including the query string. */
   readonly path: string
   readonly headers: Readonly<Record<string, string | number>>
   readonly body?: string | OutgoingBody | undefined
   readonly timeoutMs: number
-  /** As in OutgoingRequest. */
+  /** See `OutgoingRequest`. */
   readonly timesPauses?: boolean | undefined
   readonly bytesMax: number
-  /** As in OutgoingRequest. */
+  /** See `OutgoingRequest`. */
   readonly rangeOfWhole?: OutgoingRequest['rangeOfWhole'] | undefined
-  /** Looks the host up for each connection; absent: Node does. */
+  /** Resolves the host for each connection. If absent, Node's default lookup is used. */
   readonly names?: HostNames | undefined
-  /** Keeps connections; absent: this one is for this request alone. */
+  /** The connection pool. If absent, the request gets its own connection. */
   readonly agent?: Agent | undefined
 }
 
-/** How long who is asked whether it wants a large body may take to say so. */
+/** How long to wait for `100 Continue` before sending a large body anyway. */
 const ASKED_MS_MAX = 1000
 
-/** Fails with NetError, and with what the body fails with. */
+/** Fails with `NetError`, or with the error that the request body's iterator throws. */
 export function exchange(options: Exchange): Promise<OutgoingAnswer> {
   const { timeoutMs, timesPauses = false, bytesMax, body } = options
   return new Promise((resolve, reject) => {
@@ -47,7 +47,7 @@ export function exchange(options: Exchange): Promise<OutgoingAnswer> {
     const patience = new Patience({ timeoutMs, timesPauses }, () =>
       fail(new NetError('ETIMEDOUT', `no response in ${timeoutMs} ms`)),
     )
-    // Until it has a kept connection, it may have to wait for others, whose time is bounded as well.
+    // An idle timeout starts once the request has a socket. Before that it waits for other requests, which have their own timeouts.
     if (timesPauses) sent.on('socket', () => patience.begin())
     else patience.begin()
     sent.on('error', broken)
@@ -85,7 +85,7 @@ export function exchange(options: Exchange): Promise<OutgoingAnswer> {
 
 type PatienceOptions = Required<Pick<OutgoingRequest, 'timeoutMs' | 'timesPauses'>>
 
-/** Says when a request has taken too long. */
+/** The timer of one request: a total timeout, or an idle timeout with `timesPauses`. */
 class Patience {
   readonly #options: PatienceOptions
   readonly #onLate: () => void
@@ -102,7 +102,7 @@ class Patience {
     if (this.#isOver) return
     this.#timer = setTimeout(() => {
       const before = this.#moves
-      // What came while this process stood still is looked at first.
+      // Process pending I/O first, in case the timer fired only because this process was stalled.
       setImmediate(() => {
         if (this.#isOver) return
         if (this.#options.timesPauses && this.#moves > before) this.begin()
@@ -111,7 +111,7 @@ class Patience {
     }, this.#options.timeoutMs)
   }
 
-  /** Bytes went or came. */
+  /** Records that bytes were sent or received. */
   moved(): void {
     this.#moves++
     if (this.#options.timesPauses && !this.#isOver) this.#timer?.refresh()
@@ -125,16 +125,16 @@ class Patience {
 
 function begin(exchange: Exchange): ClientRequest {
   const { tls, host, port, method, path, headers, agent, names, timeoutMs } = exchange
-  // It ends before the request does, whose caller then hears that it was the name.
+  // The lookup times out before the request does, so that the error names DNS as the cause.
   const lookup = names && { lookup: names.lookupWithin(timeoutMs / 2) }
   const to = { host, port, method, path, headers, agent: agent ?? false, ...lookup }
   try {
-    // An import would evaluate every export of the module, those that load Node's WebSocket client too: 10 MB of memory.
+    // An import would evaluate all of the module's exports, including Node's WebSocket client, which costs 10 MB of memory.
     return tls === undefined
       ? process.getBuiltinModule('node:http').request(to)
       : process.getBuiltinModule('node:https').request({ ...to, ...connectOptionsOf(tls) })
   } catch (error) {
-    // A header or an authority that somebody gave can't be used.
+    // A configured header or CA certificate is invalid.
     throw new NetError('EINVAL', error instanceof Error ? error.message : String(error))
   }
 }

@@ -6,14 +6,14 @@ import { thisProgram } from './this-program.ts'
 
 export interface LinkedProcess<Sent> {
   readonly pid: number | undefined
-  /** Dropped if the process has ended. */
+  /** The message is dropped if the process has exited. */
   send(message: Sent): void
   kill(): void
 }
 
 export interface LinkedEvents<Received> {
   onMessage(message: Received): void
-  /** Once, after the last message. */
+  /** Called once, after the last message. */
   onExit(how: ChildExit): void
 }
 
@@ -48,7 +48,7 @@ export function startLinked<Sent extends object, Received>(
 export interface ParentLink<Sent, Received> {
   send(message: Sent): void
   onMessage(listener: (message: Received) => void): void
-  /** Ends this process, after the messages that were sent before. */
+  /** Exits this process once all earlier messages have been sent. */
   exit(code: number): void
 }
 

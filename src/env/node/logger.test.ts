@@ -1,4 +1,4 @@
-// Log lines: their form, their levels, and the fields of children.
+// Tests the format and levels of log lines, and the fields of child loggers.
 
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
@@ -48,7 +48,7 @@ test('json and levels', () => {
   )
 })
 
-test('fatal writes one line and exits with 70 at once', () => {
+test('fatal writes one line and exits immediately with code 70', () => {
   const script = `
     import { nodeEnv } from ${JSON.stringify(new URL('./node-env.ts', import.meta.url).href)}
     setImmediate(() => console.log('went on'))

@@ -1,13 +1,13 @@
-// Log lines for people (`2026-11-22T05:00:00.123Z INFO  message key=value`) or, with `json`, for machines.
+// The logger. It writes human-readable lines (`2026-11-22T05:00:00.123Z INFO  message key=value`), or JSON with `json`.
 
 import type { LogFields, Logger, LogLevel } from '../env.ts'
 import { formatLine } from '../log-line.ts'
 
 export interface LogOptions {
-  /** Lines below it are dropped. Default `info`. */
+  /** The minimum level to log. Default: `info`. */
   readonly level?: LogLevel | 'silent'
   readonly json?: boolean
-  /** Takes one line with its newline. Default: standard error. */
+  /** Writes one line, including its newline. Default: standard error. */
   readonly write?: (line: string) => void
   /** For tests. */
   readonly now?: () => Date

@@ -1,4 +1,4 @@
-// What is set before a process looks up its first name.
+// Tests the resolver options that are set before the first DNS lookup.
 
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import { prepareLookUps } from './look-ups.ts'
 import { temporaryDirectory } from './temporary-directory.ts'
 
-test('name servers are asked again after a second, unless somebody has said how often', async () => {
+test('DNS queries are retried after a second, unless the operator has configured the resolver', async () => {
   const directory = await temporaryDirectory()
   const file = join(directory.path, 'resolv.conf')
   const optionsWith = (text: string, environment: NodeJS.ProcessEnv = {}): string | undefined => {

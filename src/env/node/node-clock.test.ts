@@ -1,11 +1,11 @@
-// Timers for delays that come from 64-bit configs.
+// Tests timers with very long delays, as 64-bit configs allow.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { TIMER_MS_MAX } from '../env.ts'
 import { NodeTimers } from './node-clock.ts'
 
-test("a delay beyond the range of Node's timers is waited for in parts", (t) => {
+test("a delay beyond the range of Node's timers is split into several timers", (t) => {
   let nowMs = 0
   t.mock.method(performance, 'now', () => nowMs)
   t.mock.timers.enable({ apis: ['setTimeout'] })

@@ -1,4 +1,4 @@
-// Real time and real randomness.
+// The real clock, timers and random source.
 
 import { randomBytes } from 'node:crypto'
 import { assert } from '../../base/assert.ts'

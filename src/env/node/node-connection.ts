@@ -8,9 +8,9 @@ import { readInPlace, ROOM_BYTES_MIN } from './read-in-place.ts'
 
 const HIGH_MARK_BYTES = 1 << 20
 export const LOW_MARK_BYTES = 256 << 10
-/** Chunks below this are copied together: a stream has more work with each chunk than a copy costs. */
+/** Smaller chunks are concatenated, because a stream's per-chunk overhead exceeds the cost of a copy. */
 const SMALL_BYTES_MAX = 4 << 10
-/** How long an ended connection may linger for the peer's own end before it is cut. */
+/** How long a closed connection waits for the peer to close its side before it is destroyed. */
 const LINGER_MS = 1_000
 
 export class NodeConnection implements Connection {
@@ -20,14 +20,14 @@ export class NodeConnection implements Connection {
   readonly hasSharedKey: boolean
   readonly #socket: Socket
   #handlers: ConnectionHandlers | undefined
-  /** Written in this turn. */
+  /** The chunks written in this event loop turn and not yet passed to the socket. */
   #chunks: Uint8Array[] = []
   #chunksBytes = 0
-  /** Who wants to know when the system has them. */
+  /** The `onTaken` callbacks of those chunks. */
   #awaiting: (() => void)[] = []
   #wantsDrain = false
   #paused = false
-  /** `close` or `destroy` was called or the peer ended: nothing more is delivered or taken. */
+  /** True once `close` or `destroy` was called or the peer closed. No more data is delivered or accepted. */
   #ending = false
   #closed = false
   #error: NetError | undefined
@@ -56,7 +56,7 @@ export class NodeConnection implements Connection {
     let hadRoom = false
     this.#socket.on('data', (chunk: Uint8Array) => {
       if (!this.#ending) handlers.onData(chunk)
-      // Most connections never carry a large frame, and would gain nothing.
+      // Switch to in-place reads only once the handler offers a buffer, because most connections never carry a large frame.
       if (hadRoom || room() === undefined) return
       hadRoom = true
       readInPlace(this.#socket, room)
@@ -86,7 +86,7 @@ export class NodeConnection implements Connection {
     return false
   }
 
-  /** All writes of one turn leave in one system call: answers that one commit released usually come together. */
+  /** Sends all writes of one turn in one system call, because one commit usually releases several responses together. */
   readonly #send = (): void => {
     const chunks = withSmallJoined(this.#takeChunks())
     const last = chunks.pop()
@@ -99,7 +99,7 @@ export class NodeConnection implements Connection {
     this.#socket.uncork()
   }
 
-  /** Chunks are taken in order: once the last one is, all are. */
+  /** Returns a write callback that notifies `awaiting`. Chunks are written in order, so the last chunk's callback covers all. */
   #thenTell(awaiting: readonly (() => void)[]): (error?: Error | null) => void {
     this.#awaiting = []
     return (error) => {
@@ -143,12 +143,12 @@ export class NodeConnection implements Connection {
 
   #end(): void {
     this.#ending = true
-    // In one call: once the peer has ended, Node takes no `write` any more.
+    // Use a single `end` call, because Node rejects `write` once the peer has closed.
     const chunks = this.#takeChunks()
     if (chunks.length > 0) this.#socket.end(Buffer.concat(chunks))
     else this.#socket.end()
-    // What still arrives is read and dropped: with unread bytes the kernel would send a reset, and the peer could lose
-    // our last answer. A peer that takes nothing or never ends itself is cut.
+    // Keep reading and discarding input. With unread bytes the kernel would send a reset, and the peer could lose our last response.
+    // A peer that stops reading or never closes is disconnected.
     this.#socket.resume()
     let left = -1
     const linger = (): void => {
@@ -165,13 +165,13 @@ export class NodeConnection implements Connection {
     this.#closed = true
     const hasUnread = !this.#ending && this.#socket.readableLength > 0
     this.#ending = true
-    // A destroyed stream still hands out what it has buffered.
+    // A destroyed stream still returns its buffered data.
     const unread: Uint8Array | null = hasUnread ? this.#socket.read() : null
     this.#handlers.onClose(this.#error, unread ?? undefined)
   }
 }
 
-/** The same bytes, with no two small chunks side by side. */
+/** Concatenates adjacent small chunks. */
 function withSmallJoined(chunks: Uint8Array[]): Uint8Array[] {
   if (chunks.length < 2) return chunks
   const joined: Uint8Array[] = []

@@ -1,4 +1,4 @@
-// What only the real disk does: lanes in the thread pool, locks between processes.
+// Tests specific to the real disk: thread pool lanes and locks between processes.
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
@@ -18,7 +18,7 @@ async function temporaryDirectory(t: TestContext): Promise<string> {
   return path
 }
 
-test('two background operations run at a time, the commit lane does not wait', async () => {
+test('two background operations run at a time, and the commit lane does not wait', async () => {
   const pool = new DiskPool()
   const started: string[] = []
   const finish: Callback<void>[] = []
@@ -42,7 +42,7 @@ test('two background operations run at a time, the commit lane does not wait', a
   assert.equal(results.filter((result) => result.status === 'fulfilled').length, 4)
 })
 
-test('reads do not wait behind syncs, where there are threads for both', () => {
+test('reads do not wait behind syncs if there are enough threads', () => {
   for (const readsApart of [true, false]) {
     const pool = new DiskPool({ readsApart, othersMax: 2 })
     const started: string[] = []
@@ -53,7 +53,7 @@ test('reads do not wait behind syncs, where there are threads for both', () => {
   }
 })
 
-// Nothing else would show it: the bytes are there in either case, until the power fails.
+// Only a power failure would reveal a missing flag, so it needs its own test.
 test(
   'on Linux each write to a file of the commit lane is durable by itself',
   { skip: process.platform !== 'linux' },
@@ -80,7 +80,7 @@ test(
   },
 )
 
-test('a call that Node itself refuses frees its place', async (t) => {
+test('a call that Node rejects synchronously frees its queue slot', async (t) => {
   const disk = new NodeDisk()
   for (let i = 0; i < 5; i++) await assert.rejects(disk.open('/\0', 'read'), DiskError)
   assert.deepEqual(await disk.list(await temporaryDirectory(t)), [])
@@ -104,7 +104,7 @@ console.log('held')
 setInterval(() => {}, 1000)
 `
 
-test('a lock held by another process names it and ends with it', async (t) => {
+test('a lock held by another process names that process and is released when it exits', async (t) => {
   const path = join(await temporaryDirectory(t), 'lock')
   const child = spawn(process.execPath, ['--input-type=module', '-e', HOLDER, path], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -122,14 +122,14 @@ test('a lock held by another process names it and ends with it', async (t) => {
   await (await disk.lock(path)).release()
 })
 
-test('a directory that can not be made is an error, not an endless attempt', async () => {
+test('a directory that cannot be created is an error, not an endless retry', async () => {
   const disk = new NodeDisk()
   const refused = (path: string) => assert.rejects(disk.makeDirectory(path), (error) => error instanceof DiskError)
   await refused('/proc/chronik')
   await refused('/proc/chronik/below')
 })
 
-test('free space is counted in fragments, where Node reports their size', () => {
+test('free space is counted in fragments if Node reports their size', () => {
   assert.equal(fragmentBytes({ bsize: 1 << 20, frsize: 4096 }), 4096)
   assert.equal(fragmentBytes({ bsize: 4096, frsize: 0 }), 4096)
   assert.equal(fragmentBytes({ bsize: 4096 }), 4096)

@@ -23,8 +23,8 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
 }
 
 /**
- * On Linux a write to such a descriptor is a write and an fdatasync of the same bytes in one call. Elsewhere it may leave them in
- * the disk's own cache (macOS), or there is no such thing.
+ * On Linux, O_DSYNC combines a write and an fdatasync of the same bytes in one call. On other systems it is missing, or may leave the
+ * bytes in the drive's cache (macOS).
  */
 const WRITE_THROUGH = process.platform === 'linux' ? O_DSYNC : 0
 
@@ -69,7 +69,7 @@ export class NodeDisk implements Disk {
     }
   }
 
-  /** Not Node's own `recursive`: that never ends where a parent exists and still refuses (/proc). */
+  /** Avoids Node's `recursive` option, which loops forever if a parent exists but refuses new entries (/proc). */
   async makeDirectory(path: string, { isPrivate = false }: { readonly isPrivate?: boolean } = {}): Promise<void> {
     const mode = isPrivate ? 0o700 : 0o777
     if (await this.#madeDirectory(path, mode)) return
@@ -78,7 +78,7 @@ export class NodeDisk implements Disk {
     throw new DiskError('ENOENT', 'makeDirectory', path, 'nothing can be created there')
   }
 
-  /** False when the parent is missing. */
+  /** Creates one directory. Returns false if its parent is missing. */
   async #madeDirectory(path: string, mode: number): Promise<boolean> {
     try {
       await this.#run<void>('makeDirectory', path, (done) => fs.mkdir(path, mode, (error) => done(error, undefined)))
@@ -123,7 +123,7 @@ export class NodeDisk implements Disk {
   }
 
   async lock(path: string): Promise<{ release(): Promise<void> }> {
-    // SQLite would name a missing directory only as "unable to open database file".
+    // SQLite would report a missing directory only as "unable to open database file".
     const parent = await this.stat(dirname(path))
     if (parent === undefined) {
       throw new DiskError('ENOENT', 'lock', path, 'its directory does not exist')

@@ -1,4 +1,4 @@
-// The real world.
+// The real environment: all ports implemented with Node.js.
 
 import type { Env } from '../env.ts'
 import { HostNames } from './host-names.ts'

@@ -20,7 +20,7 @@ export class NodeFile implements DiskFile {
   #closing = false
   #whenIdle: (() => void) | undefined
 
-  /** `writesThrough`: the descriptor was opened so that each write is durable when it returns. */
+  /** `writesThrough` is true if the descriptor was opened so that each write is durable when it returns. */
   constructor(
     pool: DiskPool,
     place: { readonly lane: DiskLane; readonly path: string },
@@ -103,7 +103,7 @@ export class NodeFile implements DiskFile {
     return stats.size
   }
 
-  /** Waits for the calls in progress: the descriptor's number could otherwise be reused under them. */
+  /** Waits for calls in progress first, because the descriptor number could otherwise be reused while they run. */
   async close(): Promise<void> {
     if (this.#closing) throw this.#closedError('close')
     this.#closing = true

@@ -1,4 +1,4 @@
-// What this process says of itself: descriptors, processor time, and how late its event loop is.
+// Tests the process statistics: file descriptors, CPU time and event loop lag.
 
 import assert from 'node:assert/strict'
 import { open } from 'node:fs/promises'
@@ -12,7 +12,7 @@ function block(ms: number): void {
   while (performance.now() < endMs);
 }
 
-test('an open file is one descriptor more', { skip: process.platform !== 'linux' && 'Linux tells' }, async () => {
+test('opening a file adds one descriptor', { skip: process.platform !== 'linux' && 'Linux tells' }, async () => {
   const before = await host.descriptors()
   const file = await open(import.meta.filename)
   const after = await host.descriptors()
@@ -22,13 +22,13 @@ test('an open file is one descriptor more', { skip: process.platform !== 'linux'
   assert.ok(after.max > after.open)
 })
 
-test('work costs processor time', () => {
+test('work increases the CPU time', () => {
   const before = host.cpuSeconds()
   block(50)
   assert.ok(host.cpuSeconds() > before)
 })
 
-test('a long turn is told as lateness, until the watch ends', async () => {
+test('a long event loop turn is reported as lag until the watch is stopped', async () => {
   const late: number[] = []
   const stop = host.watchLoop((seconds) => late.push(seconds))
   block(200)

@@ -1,11 +1,11 @@
-// This process as the host port.
+// The host port, implemented for the current Node.js process.
 
 import { writeSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import type { Host, LogFields } from '../env.ts'
 import { formatLine } from '../log-line.ts'
 
-/** EX_SOFTWARE of sysexits.h: the process ended itself because going on would not have been safe. */
+/** EX_SOFTWARE from sysexits.h: the process exited because continuing would have been unsafe. */
 export const FATAL_EXIT_CODE = 70
 
 const LOOP_WATCH_MS = 50
@@ -27,7 +27,7 @@ export class NodeHost implements Host {
     try {
       writeSync(2, `${line}\n`)
     } catch {
-      // Standard error is closed or full: ending matters more than saying why.
+      // Standard error is closed or full. Exiting matters more than logging the reason.
     }
     process.exit(FATAL_EXIT_CODE)
   }
@@ -45,13 +45,13 @@ export class NodeHost implements Host {
     return (user + system) / 1e6
   }
 
-  /** By way of Linux' /proc. */
+  /** Reads /proc, so it works only on Linux. */
   async descriptors(): Promise<{ open: number; max: number } | undefined> {
     if (process.platform !== 'linux') return undefined
     const names = await readdir('/proc/self/fd')
     const limits = await readFile('/proc/self/limits', 'utf8')
     const max = /^Max open files\s+(\d+)/m.exec(limits)?.[1]
-    // One of them was that of the directory.
+    // Do not count the descriptor that was used to list the directory.
     return { open: names.length - 1, max: max === undefined ? Infinity : Number(max) }
   }
 
@@ -60,7 +60,7 @@ export class NodeHost implements Host {
     const timer = setInterval(() => {
       const nowMs = performance.now()
       late(Math.max(0, nowMs - dueMs) / 1000)
-      // As setInterval counts: from when it came.
+      // setInterval schedules the next run relative to this one.
       dueMs = nowMs + LOOP_WATCH_MS
     }, LOOP_WATCH_MS)
     timer.unref()

@@ -1,5 +1,5 @@
-// Answers in pieces over real HTTP: they arrive as they are made, end when the caller goes away, and are never taken for whole
-// when they are not. (Whole answers are tested with what gives them, in src/admin.)
+// Tests streamed responses over real HTTP: chunks arrive as they are produced, streaming stops when the client disconnects, and a
+// truncated body never looks complete. (Unstreamed responses are tested with their handlers, in src/admin.)
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -21,7 +21,7 @@ async function serve(body: () => AsyncIterable<string>): Promise<string> {
   return `http://127.0.0.1:${listener.address.port}/`
 }
 
-test('a piece arrives before the next is made', async () => {
+test('a chunk arrives before the next one is produced', async () => {
   const next = Promise.withResolvers<void>()
   const url = await serve(async function* () {
     yield 'one '
@@ -39,7 +39,7 @@ test('a piece arrives before the next is made', async () => {
   assert.equal(received, 'one two')
 })
 
-test('a caller that takes nothing is waited for, and one that goes away ends it', async () => {
+test('streaming waits for a client that is not reading, and stops when it disconnects', async () => {
   const ended = Promise.withResolvers<number>()
   const url = await serve(async function* () {
     let made = 0
@@ -58,7 +58,7 @@ test('a caller that takes nothing is waited for, and one that goes away ends it'
   assert.ok((await ended.promise) < 100)
 })
 
-test('pieces that fail end the connection', async () => {
+test('a body iterator that throws closes the connection', async () => {
   const url = await serve(async function* () {
     yield 'part'
     await Promise.reject(new Error('planned'))
@@ -66,7 +66,7 @@ test('pieces that fail end the connection', async () => {
   await assert.rejects(fetch(url).then((response) => response.text()))
 })
 
-test('a probe is answered also where others keep all connections', async () => {
+test('a health probe gets a response even when other clients hold all connections', async () => {
   listener = await new NodeHttp().listen({ host: '127.0.0.1', port: 0 }, ({ crowded }) => ({
     status: 200,
     contentType: 'text/plain',
@@ -81,7 +81,7 @@ test('a probe is answered also where others keep all connections', async () => {
     }),
   )
   const ask = async (): Promise<string> => (await fetch(`http://127.0.0.1:${port}/`)).text()
-  // More than are taken beyond the bound: each ends with its answer.
+  // More requests than there are overflow connections, which works because each closes after its response.
   for (let i = 0; i < 40; i++) assert.equal(await ask(), 'crowded')
   for (const socket of kept) socket.destroy()
   while ((await ask()) !== 'room');

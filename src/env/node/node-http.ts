@@ -19,18 +19,18 @@ import { toNetError } from './node-sockets.ts'
 import { plainHost } from './plain-host.ts'
 
 const LIMITS = {
-  /** A client that has not sent its request by then is cut off. */
+  /** A client that has not sent its request by then is disconnected. */
   requestTimeout: 10_000,
   headersTimeout: 10_000,
   keepAliveTimeout: 5_000,
-  /** A page of records goes on from an offset of each partition, and a topic may have thousands of them. */
+  /** The cursor of a record page holds an offset per partition, and a topic may have thousands of partitions. */
   maxHeaderSize: 128 * 1024,
 } as const
-/** Beyond HTTP_CONNECTIONS_MAX; more are closed at once. */
+/** The number of overflow connections beyond HTTP_CONNECTIONS_MAX. Further ones are closed immediately. */
 const CROWDED_CONNECTIONS_MAX = 32
-/** So that those few are soon free again. */
+/** The idle timeout of overflow connections. It is short so that they are freed quickly. */
 const CROWDED_STILL_MS_MAX = 2_000
-/** A connection on which nothing moves for so long is cut off: its caller has stopped to read. */
+/** The idle timeout of other connections, which catches clients that have stopped reading. */
 const STILL_MS_MAX = 60_000
 
 export class NodeHttp implements Http {
@@ -39,7 +39,7 @@ export class NodeHttp implements Http {
     answer: AnswerHttp,
     { tls, largeBodies }: HttpListenOptions = {},
   ): Promise<NetListener> {
-    // An import would evaluate every export of the module, those that load Node's WebSocket client too: 10 MB of memory.
+    // An import would evaluate all of the module's exports, including Node's WebSocket client, which costs 10 MB of memory.
     const { createServer } = process.getBuiltinModule('node:http')
     const bodies = new RequestBodies(largeBodies)
     const server = createServer(LIMITS, (request, response) => {
@@ -48,7 +48,7 @@ export class NodeHttp implements Http {
     })
     server.setTimeout(STILL_MS_MAX)
     const crowd = boundConnections(server)
-    // Few nodes encrypt.
+    // Loaded lazily, because few nodes use TLS.
     const speakBoth = tls && (await import('./node-https.ts')).speakBoth
     const onHttp = (socket: Socket): void => hurry(socket, crowd)
     const both = tls && speakBoth?.(server, address, { tls, onHttp })
@@ -71,7 +71,7 @@ export class NodeHttp implements Http {
   }
 }
 
-/** Returns those that are taken beyond HTTP_CONNECTIONS_MAX, by `otherSideOf`. */
+/** Limits the server's connections. Returns the live set of overflow connections, keyed by `otherSideOf`. */
 function boundConnections(server: Server): ReadonlySet<string> {
   const crowd = new Set<string>()
   server.maxConnections = HTTP_CONNECTIONS_MAX + CROWDED_CONNECTIONS_MAX
@@ -144,7 +144,7 @@ async function sendPieces(response: ServerResponse, pieces: AsyncIterable<string
     }
     response.end()
   } catch {
-    // Whoever makes the pieces says why; the caller must see that they are not all.
+    // The body's producer reports the error. The client must see that the body is incomplete.
     response.destroy()
   }
 }
@@ -161,7 +161,7 @@ function takenOrGone(response: ServerResponse): Promise<void> {
   })
 }
 
-/** Health checks are short: those under way are cut off rather than waited for. */
+/** Closes open connections without waiting for them, because health checks are short. */
 function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
     server.close(() => resolve())

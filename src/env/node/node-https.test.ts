@@ -48,9 +48,9 @@ const said = async (...asked: Parameters<typeof ask>): Promise<Record<string, un
 
 const der = ({ certificates }: TlsIdentity): string => Buffer.from(certificatesIn(certificates)[0]!).toString('hex')
 
-test('the port answers whoever encrypts, and whoever does not', async () => {
+test('the port serves both HTTPS and plain HTTP', async () => {
   await serve()
-  // So long that it comes in many pieces.
+  // Long enough to arrive in many chunks.
   const text = 'x'.repeat(60_000)
   for (const tls of [undefined, trust]) {
     const { encrypted, bytes } = await said(tls, text)
@@ -60,7 +60,7 @@ test('the port answers whoever encrypts, and whoever does not', async () => {
   await assert.rejects(ask({ authorities: strange }), { name: 'NetError' })
 })
 
-test('a connection takes one request after the other', async () => {
+test('a connection serves several requests in sequence', async () => {
   await serve()
   const { port } = listener!.address
   const agents = [new http.Agent({ keepAlive: true }), new https.Agent({ keepAlive: true })]
@@ -80,7 +80,7 @@ test('a connection takes one request after the other', async () => {
   }
 })
 
-test('an answer may take longer than a caller may take to begin', async (t) => {
+test("a response may take longer than the timeout for a client's first bytes", async (t) => {
   const server = http.createServer((_, response) => void setTimeout(() => response.end('late'), 1_300))
   const address = { host: '127.0.0.1', port: 0 }
   const both = speakBoth(server, address, { tls: known, onHttp: () => undefined, silentMsMax: 1_000 })
@@ -100,7 +100,7 @@ test('an answer may take longer than a caller may take to begin', async (t) => {
   await ended
 })
 
-test('a caller is known by its certificate where one is asked for', async () => {
+test('a client is identified by its certificate if one is requested', async () => {
   const refusals: string[] = []
   const onRefused = (_: string, reason: string): void => void refusals.push(reason)
   await serve({ clientCertificates: 'requested', onRefused })
@@ -112,7 +112,7 @@ test('a caller is known by its certificate where one is asked for', async () => 
   assert.equal(refusals.length, 1)
 })
 
-test('new certificates count for new connections', async () => {
+test('renewed certificates apply to new connections', async () => {
   await serve()
   const other = new TestAuthority('other')
   await assert.rejects(ask({ authorities: other.certificate }), { name: 'NetError' })
@@ -120,7 +120,7 @@ test('new certificates count for new connections', async () => {
   assert.equal((await said({ authorities: other.certificate }))['encrypted'], true)
 })
 
-test('an encrypted probe is answered also where others keep all connections', async () => {
+test('an HTTPS health probe gets a response even when other clients hold all connections', async () => {
   await serve()
   const { port } = listener!.address
   const kept = await Promise.all(
@@ -135,17 +135,17 @@ test('an encrypted probe is answered also where others keep all connections', as
   while ((await said(trust))['crowded'] === true);
 })
 
-test('what is neither ends its connection, and nothing else', async () => {
+test('bytes that are neither HTTP nor TLS close only their own connection', async () => {
   await serve()
   for (const bytes of [[22, 3, 1, 0, 2, 9, 9], [0, 0, 0, 10, 0, 18], []]) {
     const socket = connect(listener!.address.port, '127.0.0.1')
-    socket.on('error', () => undefined) // a reset is an end, too
+    socket.on('error', () => undefined) // a reset also counts as a close
     socket.end(Buffer.from(bytes))
     socket.resume()
     await once(socket, 'close')
   }
   assert.equal((await said(trust))['encrypted'], true)
-  // Nor does one that says nothing hold up the end of the port.
+  // A silent connection must not delay closing the listener either.
   const silent = connect(listener!.address.port, '127.0.0.1')
   await once(silent, 'connect')
   silent.on('error', () => undefined)

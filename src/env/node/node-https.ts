@@ -1,5 +1,5 @@
-// HTTPS on the port of plain HTTP. The first byte of a connection tells which of the two it speaks, so a cluster can go over from one to
-// the other node by node, with no other port.
+// Serves HTTPS and plain HTTP on one port. A connection's first byte tells them apart, so a cluster can switch with a rolling restart
+// and without a second port.
 
 import type { Server } from 'node:http'
 import type { Socket } from 'node:net'
@@ -12,30 +12,30 @@ const SILENT_MS_MAX = 10_000
 
 export interface SpeaksBoth {
   readonly renew: NonNullable<NetListener['renew']>
-  /** Ends every connection, those too of which the server does not know yet. */
+  /** Closes every connection, including those that the HTTP server has not seen yet. */
   endAll(): void
 }
 
 export interface BothOptions {
   readonly tls: ListenTls
-  /** Told of each connection from which HTTP is read from then on. */
+  /** Called for each socket that is handed to the HTTP server. */
   readonly onHttp: (socket: Socket) => void
-  /** Who has said less by then than it takes to know what it speaks is cut off. */
+  /** A client that has not identified its protocol within this time is disconnected. */
   readonly silentMsMax?: number
 }
 
-/** Has `server` understand both. Fails with NetError where the certificates can't be used. */
+/** Makes `server` accept both HTTP and HTTPS. Throws `NetError` if the certificates are unusable. */
 export function speakBoth(
   server: Server,
   address: NetAddress,
   { tls, onHttp, silentMsMax = SILENT_MS_MAX }: BothOptions,
 ): SpeaksBoth {
-  // Node's own: it reads HTTP from a socket. What its HTTPS server does is the same, with one that decrypts.
+  // Node's own listener, which parses HTTP from a socket. Its HTTPS server passes a TLS socket to the same function.
   const [readHttp] = server.listeners('connection') as ((this: Server, socket: Socket) => void)[]
   if (readHttp === undefined) throw new Error('the HTTP server has no connection listener')
   const open = new Set<Socket>()
   const speakHttp = (socket: Socket): void => {
-    // Also of the one that an encrypted one lies upon. From here on the server says how long a connection may be still.
+    // Clear the timeout, including on the TCP socket beneath a TLS one. From here on, the HTTP server's idle timeout applies.
     for (const one of open) if (otherSideOf(one) === otherSideOf(socket)) one.setTimeout(0)
     readHttp.call(server, socket)
     onHttp(socket)
@@ -49,7 +49,7 @@ export function speakBoth(
     open.add(socket)
     socket.on('close', () => open.delete(socket))
     const drop = (): void => void socket.destroy()
-    // Who leaves before it has said anything is no failure.
+    // A client that disconnects before sending anything is not an error.
     socket.on('error', drop)
     socket.on('end', drop)
     socket.on('timeout', drop)
@@ -59,7 +59,7 @@ export function speakBoth(
       socket.pause()
       socket.unshift(beginning)
       if (beginsTls(beginning)) {
-        // Unlike HTTP, which answers also who has nothing more to say, TLS takes that for the end.
+        // The HTTP server allows half-open connections, but TLS treats the client's end of stream as a close.
         socket.allowHalfOpen = false
         encrypting.emit('connection', socket)
         return

@@ -1,4 +1,4 @@
-// What only the real network does.
+// Tests specific to the real network.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -6,7 +6,7 @@ import type { Connection } from '../network.ts'
 import { NodeNetwork } from './node-network.ts'
 import { plainHost } from './plain-host.ts'
 
-test('who comes over IPv4 is shown so, though the listener takes IPv6 too', async (t) => {
+test('an IPv4 client has a plain IPv4 address, even on a dual-stack listener', async (t) => {
   assert.equal(plainHost('::ffff:10.0.0.7'), '10.0.0.7')
   assert.equal(plainHost('::FFFF:10.0.0.7'), '10.0.0.7')
   assert.equal(plainHost('::ffff:a00:7'), '::ffff:a00:7')

@@ -1,4 +1,4 @@
-// Requests over real sockets, to a server of the test's own.
+// Tests outgoing requests over real sockets, against a server that the test starts.
 
 import assert from 'node:assert/strict'
 import { createServer, type RequestListener, type Server } from 'node:http'
@@ -40,7 +40,7 @@ outgoingHttpContract('node outgoing http', async (body) => {
   }
 })
 
-test('over https the other side must be who it should be', async (t) => {
+test("HTTPS verifies the server's identity", async (t) => {
   const authority = new TestAuthority('authority')
   const { certificates, key } = authority.identity('server')
   const identity = { cert: Buffer.from(certificates), key: Buffer.from(key) }
@@ -54,20 +54,20 @@ test('over https the other side must be who it should be', async (t) => {
   await assert.rejects(http.send({ url, ...bounds, authorities: another }), NetError)
 })
 
-test('what is no address of HTTP is refused before anybody is asked', async () => {
+test('a URL that is not HTTP or HTTPS is rejected before any connection is made', async () => {
   for (const url of ['', 'localhost:1', 'file:///etc/hosts', 'http://user:word@127.0.0.1:1/']) {
     const refused = http.send({ url, timeoutMs: 1_000, bytesMax: 1 })
     await assert.rejects(refused, (error) => error instanceof NetError && error.code === 'EINVAL')
   }
 })
 
-test('a header that can not be sent is refused as an address is', async () => {
+test('an invalid header is rejected like an invalid URL', async () => {
   const headers = { authorization: 'two\nlines' }
   const refused = http.send({ url: 'http://127.0.0.1:1/', headers, timeoutMs: 1_000, bytesMax: 1 })
   await assert.rejects(refused, (error) => error instanceof NetError && error.code === 'EINVAL')
 })
 
-test('a connection is kept for the next request, and one that nobody needs does not hold up the process', async (t) => {
+test('a connection is reused for the next request, and an idle one does not keep the process alive', async (t) => {
   const server = createServer(answering)
   let connections = 0
   server.on('connection', () => connections++)
@@ -82,7 +82,7 @@ test('a connection is kept for the next request, and one that nobody needs does 
   assert.equal(connections, 3)
 })
 
-test('what takes long goes on as long as bytes move, and no longer', async (t) => {
+test('a slow transfer continues only as long as bytes keep moving', async (t) => {
   const server = createServer((request, response) => {
     response.writeHead(200, { 'content-length': 5 })
     let left = request.url === '/stops' ? 2 : 5
@@ -102,7 +102,7 @@ test('what takes long goes on as long as bytes move, and no longer', async (t) =
   await assert.rejects(stopped, (e) => e instanceof NetError && e.code === 'ETIMEDOUT')
 })
 
-test('an answer that ends before its length is none', async (t) => {
+test('a response shorter than its declared length is an error', async (t) => {
   const server = createServer((_, response) => {
     response.writeHead(200, { 'content-length': 10 })
     response.write('half', () => response.destroy())
@@ -113,7 +113,7 @@ test('an answer that ends before its length is none', async (t) => {
   await assert.rejects(cut, (e) => e instanceof NetError && e.code === 'ECONNRESET')
 })
 
-test('who refuses a large body is heard, and not sent the rest', async (t) => {
+test('an early rejection of a large body is returned, and the rest of the body is not sent', async (t) => {
   const server = createServer()
   server.on('checkContinue', (_, response) => response.writeHead(403).end('no'))
   server.on('request', (_, response) => response.writeHead(403).end('no'))

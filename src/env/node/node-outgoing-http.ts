@@ -1,4 +1,4 @@
-// The outgoing HTTP port of the real world.
+// The outgoing HTTP port, implemented with node:http and node:https.
 
 import type { Agent } from 'node:http'
 import { NetError } from '../network.ts'
@@ -8,11 +8,11 @@ import type { Exchange } from './http-exchange.ts'
 import { type Environment, hostOf, portOf, proxyFor } from './proxy-choice.ts'
 import { serverNameOf, tunnelAgent } from './proxy-tunnel.ts'
 
-/** To one address; further requests wait for a free connection. */
+/** The connection limit per address. Further requests wait for a free connection. */
 const CONNECTIONS_MAX = 32
-/** Servers close idle connections a few seconds later, and a request that is sent at that moment fails. */
+/** Idle connections are closed before servers close them a few seconds later, because a request sent at that moment would fail. */
 const IDLE_MS = 10_000
-/** The connections that an agent keeps do not delay the end of the process. */
+/** Options for pooling agents. Their idle connections do not keep the process alive. */
 const KEEPING = { keepAlive: true, maxSockets: CONNECTIONS_MAX, timeout: IDLE_MS }
 
 type Route = Pick<Exchange, 'tls' | 'host' | 'port' | 'path' | 'headers' | 'agent'>
@@ -22,7 +22,7 @@ export class NodeOutgoingHttp implements OutgoingHttp {
   readonly #names: HostNames
   readonly #environment: Environment
 
-  /** `environment` names the proxy, for requests that ask for one. */
+  /** `environment` holds the proxy variables, which apply to requests with `usesProxy`. */
   constructor(names = new HostNames(), environment: Environment = process.env) {
     this.#names = names
     this.#environment = environment
@@ -32,13 +32,13 @@ export class NodeOutgoingHttp implements OutgoingHttp {
     const { url, method = 'GET', headers = {}, body } = request
     const to = URL.parse(url)
     if (to === null || !['http:', 'https:'].includes(to.protocol) || to.username !== '') {
-      // Without the URL, which may contain a password.
+      // The message omits the URL, which may contain a password.
       throw new NetError('EINVAL', 'the URL must be http or https, without a user name')
     }
     const bytes = typeof body === 'string' ? Buffer.byteLength(body) : body?.bytes
     const length = bytes === undefined ? {} : { 'content-length': bytes }
     const route = this.#routeOf(to, request)
-    // Few nodes ever send a request.
+    // Loaded lazily, because few nodes ever send a request.
     const { exchange } = await import('./http-exchange.ts')
     return exchange({
       ...route,

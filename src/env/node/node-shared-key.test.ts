@@ -1,4 +1,4 @@
-// Connections with a shared key, over real sockets: they are connections, and nobody gets in or is believed without the key.
+// Tests pre-shared key connections over real sockets: they pass the network contract, and neither side is trusted without the key.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -18,7 +18,7 @@ import { TestAuthority } from './testing/certificates.ts'
 const key = new Uint8Array(SHARED_KEY_BYTES).fill(1)
 const host = '127.0.0.1'
 
-/** Encrypts what others do not ask it to. */
+/** Wraps `env` so that every connection uses the shared key. */
 function encrypting(env: Env): Env {
   const network: Network = {
     listen: (address, accept) => env.network.listen(address, accept, { sharedKey: { key } }),
@@ -27,8 +27,8 @@ function encrypting(env: Env): Env {
   return { ...env, network }
 }
 
-// The first one: what others leave behind would be counted.
-test('a process may end while another one does not get on with a handshake', async (t) => {
+// This test must run first, because it would count the handles that other tests leave behind.
+test('a process can exit while its peer stalls in a handshake', async (t) => {
   const server = net.createServer()
   server.listen(0, host)
   await once(server, 'listening')
@@ -40,7 +40,7 @@ test('a process may end while another one does not get on with a handshake', asy
   const connecting = nodeEnv().network.connect({ host, port }, { sharedKey: key })
   const [far] = (await once(server, 'connection')) as [net.Socket]
   far.unref()
-  // It has begun to encrypt.
+  // Wait until the client has started the handshake.
   await once(far, 'data')
   assert.deepEqual(alive(), before)
   far.destroy()
@@ -68,7 +68,7 @@ async function listening(t: TestContext) {
   return { address: listener.address, accepted, refused }
 }
 
-test('no client gets in without the key, whatever it offers', async (t) => {
+test('no client is accepted without the key, whatever it offers instead', async (t) => {
   const { address, accepted, refused } = await listening(t)
   const offers: readonly tls.ConnectionOptions[] = [
     {},
@@ -82,7 +82,7 @@ test('no client gets in without the key, whatever it offers', async (t) => {
   assert.deepEqual([accepted.length, refused], [0, offers.map(() => host)])
 })
 
-test('a server is not believed for a certificate', async (t) => {
+test('a server that presents a certificate instead of using the key is rejected', async (t) => {
   const { certificates, key: own } = new TestAuthority('authority').identity('server')
   const server = tls.createServer({ cert: Buffer.from(certificates), key: Buffer.from(own) })
   server.on('tlsClientError', () => {})
@@ -94,7 +94,7 @@ test('a server is not believed for a certificate', async (t) => {
   await assert.rejects(connecting, NetError)
 })
 
-test('a handshake that comes byte by byte gets through, and noise does not', async (t) => {
+test('a handshake that arrives byte by byte succeeds, and garbage does not', async (t) => {
   const { address, accepted, refused } = await listening(t)
   const relay = net.createServer((near) => {
     const far = net.connect(address)
@@ -116,7 +116,7 @@ test('a handshake that comes byte by byte gets through, and noise does not', asy
   connection.write([Buffer.from('x')])
   await ended
   assert.equal(accepted.length, 1)
-  // It begins as a handshake does, announces more than there may be, or goes on with anything.
+  // Each sample starts like a handshake, then declares an oversized record or continues with garbage.
   for (const noise of [
     [0x16, 3, 1, 0xff, 0xff, 1],
     [0x16, 3, 1, 0, 4, 1, 2, 3, 4],
@@ -131,13 +131,13 @@ test('a handshake that comes byte by byte gets through, and noise does not', asy
   assert.deepEqual([accepted.length, refused.length], [1, 3])
 })
 
-test('nodes get in although others leave as many connections standing as there may be', async (t) => {
+test('nodes can connect while idle connections fill the handshake limit', async (t) => {
   const { address, accepted } = await listening(t)
   const standing = Array.from({ length: 300 }, (_, i) => {
     const socket = net.connect(address)
     t.after(() => socket.destroy())
     socket.on('error', () => {})
-    // Some say nothing, some begin to encrypt.
+    // Half of them stay silent, and half start a handshake.
     if (i % 2 === 0) socket.write(Uint8Array.of(0x16, 3, 1, 2, 0, 1))
     return socket.resume()
   })
@@ -151,7 +151,7 @@ test('nodes get in although others leave as many connections standing as there m
   assert.ok(standing.filter((socket) => !socket.closed).length <= 200)
 })
 
-test('who does not get on with a handshake is disconnected', async (t) => {
+test('a client that stalls in a handshake is disconnected', async (t) => {
   const identity = new TestAuthority('authority').identity('server')
   const address = { host, port: 0 }
   const nobody = (): void => assert.fail('it got through')

@@ -1,7 +1,7 @@
-// Connections that are encrypted by a key which both sides share, over node:tls, and a port that takes them beside plain ones.
+// Connections encrypted with a pre-shared key over node:tls, and a listener that accepts them alongside plaintext ones.
 //
-// This is TLS 1.3 with a pre-shared key and an ephemeral one (RFC 8446, psk_dhe_ke): whoever learns the shared key later can't read what
-// was sent before. There are no certificates, and a side that shows one instead is refused.
+// This is TLS 1.3 with a pre-shared key and an ephemeral key (RFC 8446, psk_dhe_ke), so it has forward secrecy: a key that leaks
+// later does not reveal earlier traffic. There are no certificates, and a peer that presents one is rejected.
 
 import * as net from 'node:net'
 import * as tls from 'node:tls'
@@ -15,20 +15,20 @@ import { NodeConnection } from './node-connection.ts'
 import { connected, listening, SOCKET_OPTIONS } from './node-sockets.ts'
 import { plainHost } from './plain-host.ts'
 
-/** OpenSSL takes a shared key as one for SHA-256, and no other cipher then. */
+/** OpenSSL assumes that a pre-shared key is for SHA-256, and then accepts no other cipher suite. */
 const PROTOCOL = { minVersion: 'TLSv1.3', maxVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const
-/** The name that goes with the key; it is sent in the clear. */
+/** The PSK identity, which is sent in plaintext. */
 const KEY_NAME = 'chronik'
-/** For the first byte, and then for the handshake. */
+/** The timeout for the first byte, and again for the handshake. */
 const HANDSHAKE_MS_MAX = 5_000
 const HANDSHAKES_MAX = 200
-/** How a side says that the key is another: by the version of OpenSSL. */
+/** The TLS alerts that mean a key mismatch. Which one is sent depends on the peer's OpenSSL version. */
 const OTHER_KEY_ALERTS: ReadonlySet<string> = new Set([
   'ERR_SSL_TLSV1_ALERT_DECRYPT_ERROR',
   'ERR_SSL_SSLV3_ALERT_ILLEGAL_PARAMETER',
 ])
 
-/** Fails with NetError. */
+/** Listens for both pre-shared key and plaintext connections. Fails with `NetError`. */
 export function listenWithKey(
   address: NetAddress,
   { key, onRefused }: SharedKey,
@@ -36,7 +36,7 @@ export function listenWithKey(
   handshakeMs = HANDSHAKE_MS_MAX,
 ): Promise<NetListener> {
   const psk = pskOf(key)
-  // It listens nowhere itself.
+  // This TLS server has no port of its own. The plain server passes sockets to it.
   const encrypting = tls.createServer({
     ...PROTOCOL,
     pauseOnConnect: true,
@@ -61,14 +61,14 @@ export function listenWithKey(
     const isOther = code === 'ERR_SSL_BINDER_DOES_NOT_VERIFY'
     onRefused?.(plainHost(socket.remoteAddress), new NetError(isOther ? OTHER_KEY : code, reason))
   })
-  // Node leaves a connection open that takes too long.
+  // Node leaves the socket open after a handshake timeout.
   encrypting.on('tlsClientError', (_, socket) => void socket.destroy())
   return listening(server, address)
 }
 
-/** It is still there to be read. */
+/** Peeks at the socket's first chunk and leaves it in the stream. */
 function takeBeginning(socket: net.Socket, withinMs: number, then: (beginning: Uint8Array) => void): void {
-  // It then closes by itself, and whoever has the connection hears of that.
+  // After an error the socket closes itself, and its owner is notified of the close.
   socket.on('error', () => {})
   const giveUp = (): void => void socket.destroy()
   socket.setTimeout(withinMs, giveUp)
@@ -81,7 +81,7 @@ function takeBeginning(socket: net.Socket, withinMs: number, then: (beginning: U
   socket.resume()
 }
 
-/** Fails with NetError. */
+/** Connects with TLS and the pre-shared key. Fails with `NetError`. */
 export function connectWithKey(
   address: Destination,
   { key, timeoutMs }: { readonly key: Uint8Array; readonly timeoutMs: number },
@@ -91,17 +91,17 @@ export function connectWithKey(
     ...PROTOCOL,
     ...address,
     pskCallback: () => ({ psk: pskOf(key), identity: KEY_NAME }),
-    // No authority vouches for anybody here, whatever the environment says.
+    // Trust no CA, regardless of the environment's settings.
     ca: [],
     rejectUnauthorized: true,
-    // Asked only where the other side has shown a certificate and not used the key.
+    // Called only if the peer presented a certificate instead of using the key.
     checkServerIdentity: () => new Error('it presents a certificate instead of using the shared key'),
   })
   return connected(socket, {
     address,
     timeoutMs,
     handshakeMs: HANDSHAKE_MS_MAX,
-    // A node listens meanwhile. One that stops does not wait for another that hangs.
+    // A running node's listeners keep it alive. A stopping node must not wait for a peer that hangs.
     keepsProcess: false,
     event: 'secureConnect',
     make: (standing) => new NodeConnection(standing, { hasSharedKey: true }),

@@ -1,4 +1,4 @@
-// What plain and encrypted sockets share: how they listen, connect and fail.
+// The listen, connect and error handling that plaintext and TLS sockets share.
 
 import type { Server, Socket } from 'node:net'
 import { hostPort } from '../../base/hosts.ts'
@@ -7,7 +7,7 @@ import { NetError, type Connection, type NetAddress, type NetListener } from '..
 export const SOCKET_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 } as const
 const BACKLOG = 1024
 
-/** Resolves once the server has its port. Fails with NetError. */
+/** Resolves once the server is bound to its port. Fails with `NetError`. */
 export function listening(server: Server, address: NetAddress): Promise<NetListener> {
   return new Promise((resolve, reject) => {
     server.on('error', (error) => reject(toNetError(error, `listen on ${hostPort(address)}`)))
@@ -19,7 +19,7 @@ export function listening(server: Server, address: NetAddress): Promise<NetListe
   })
 }
 
-/** Node's own callback waits for the open connections too; the descriptor itself is closed at once. */
+/** Does not wait for Node's close callback, which waits for open connections too. The listening descriptor is closed immediately. */
 function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
     if (server.listening) server.close()
@@ -29,18 +29,18 @@ function closeServer(server: Server): Promise<void> {
 
 export interface Connecting<S extends Socket> {
   readonly address: NetAddress
-  /** Until `event`; where there is `handshakeMs`, until the other side has answered, and so long again until `event`. */
+  /** The timeout until `event`. With `handshakeMs`, it covers only the TCP connect, and `handshakeMs` covers the rest. */
   readonly timeoutMs: number
   readonly handshakeMs?: number
-  /** Whether the process goes on for that alone; absent: it does. */
+  /** Whether the pending connection keeps the process alive. Default: true. */
   readonly keepsProcess?: boolean
-  /** After which the connection stands. */
+  /** The socket event that marks the connection as established. */
   readonly event: 'connect' | 'secureConnect'
-  /** Called within the event, so that nothing of the socket is missed. */
+  /** Called synchronously in that event, so that no socket event is missed. */
   readonly make: (socket: S) => Connection
 }
 
-/** Fails with NetError. */
+/** Resolves with the connection once the socket is established. Fails with `NetError`. */
 export function connected<S extends Socket>(
   socket: S,
   { address, timeoutMs, handshakeMs, keepsProcess = true, event, make }: Connecting<S>,
@@ -80,7 +80,7 @@ const messageOf = (error: unknown): string => (error instanceof Error ? error.me
 
 export function toNetError(error: Error, doing: string): NetError {
   const code = 'code' in error && typeof error.code === 'string' ? error.code : 'OTHER'
-  // Where a name has several addresses, each has an error of its own.
+  // If a name has several addresses, each attempt has its own error.
   const each = error instanceof AggregateError ? error.errors.map(messageOf).join(', ') : ''
   return new NetError(code, `${doing}: ${error.message || each || code}`)
 }

@@ -1,4 +1,4 @@
-// Encrypted connections are connections, over real sockets.
+// Runs the network and TLS contract tests over real TLS sockets.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -19,7 +19,7 @@ const certificates = {
   stranger: new TestAuthority('another').identity('server'),
 }
 
-/** Encrypts what others do not ask it to. */
+/** Wraps `env` so that every connection uses TLS. */
 function encrypting(env: Env): Env {
   const { network: plain } = env
   const network: Network = {
@@ -35,7 +35,7 @@ networkContract('node network, encrypted', (body) =>
 
 tlsContract('node network', (body) => body({ server: nodeEnv(), client: nodeEnv(), host: '127.0.0.1' }), certificates)
 
-test('a certificate is good for its names alone', async () => {
+test('a certificate is valid only for its own names', async () => {
   const { network } = nodeEnv()
   const identity = authority.identity('server', ['node-1.test'])
   const listener = await network.listen(

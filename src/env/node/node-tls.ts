@@ -1,4 +1,4 @@
-// Encrypted connections of the network port, over node:tls.
+// The network port's TLS connections, over node:tls.
 
 import * as tls from 'node:tls'
 import { hostPort } from '../../base/hosts.ts'
@@ -10,11 +10,11 @@ import { NodeConnection } from './node-connection.ts'
 import { connected, listening, SOCKET_OPTIONS, toNetError } from './node-sockets.ts'
 import { connectOptionsOf, contextOf, rangeOf } from './tls-options.ts'
 
-/** How long a client may take until its connection is encrypted. */
+/** How long a client may take to complete its handshake. */
 const HANDSHAKE_MS_MAX = 10_000
 const HANDSHAKES_MAX = 1_000
 
-/** Fails with NetError. */
+/** Starts a TLS listener. Fails with `NetError`. */
 export async function listenEncrypted(
   address: NetAddress,
   options: ListenTls,
@@ -29,7 +29,7 @@ export async function listenEncrypted(
   return { ...(await listening(server, address)), renew }
 }
 
-/** A server that encrypts what connects to it, or what it is given as connected, and the way to give it other certificates. */
+/** Creates a TLS server, which can listen itself or be passed connected sockets, and a function that replaces its certificates. */
 export function encryptingServer(
   address: NetAddress,
   options: ListenTls,
@@ -55,17 +55,17 @@ export function encryptingServer(
   )
   server.on('secureConnection', boundHandshakes(server, HANDSHAKES_MAX))
   server.on('tlsClientError', (error: Error & { code?: string; reason?: string }, socket) => {
-    // Node closes the connection itself where nobody vouches for the certificate, which then looks as if the client had left.
+    // Node closes the connection itself if the client certificate is untrusted, which looks like a reset by the client.
     const distrust: unknown = socket.authorizationError ?? undefined
     if (error.code === 'ECONNRESET' && distrust === undefined) return
-    // OpenSSL's message begins with the place in its source.
+    // Prefer `reason`, because OpenSSL's message starts with a source code location.
     const reason = distrust === undefined ? (error.reason ?? error.message) : String(distrust)
     onRefused?.(clientHostOf(socket), reason)
   })
-  // Node leaves a connection open that takes too long.
+  // Node leaves the socket open after a handshake timeout.
   server.on('tlsClientError', (_, socket) => void socket.destroy())
   server.on('secureConnection', (socket) => {
-    // Node leaves it to us where a certificate is asked for, not demanded.
+    // If a client certificate is optional, Node does not reject an untrusted one.
     if (peerCertificateOf(socket) !== undefined && !socket.authorized) {
       onRefused?.(clientHostOf(socket), String(socket.authorizationError))
       socket.destroy()
@@ -80,7 +80,7 @@ export function encryptingServer(
   return { server, renew }
 }
 
-/** Fails with NetError. */
+/** Connects with TLS. Fails with `NetError`. */
 export function connectEncrypted(
   address: Destination,
   options: { readonly tls: ConnectTls; readonly timeoutMs: number },

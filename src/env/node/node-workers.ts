@@ -4,7 +4,10 @@ import type { Worker } from 'node:worker_threads'
 import { assert } from '../../base/assert.ts'
 import type { WorkerLimits, WorkerOutcome, WorkerProgram, Workers, WorkerThread } from '../workers.ts'
 
-/** Text rather than a file, so that it is the same in the sources and in the bundle. A rejection ends the thread with its error. */
+/**
+ * The thread's entry code. It is a string rather than a file, so that it is the same in the sources and in the bundle. A rejection
+ * ends the thread with its error.
+ */
 const BOOTSTRAP = `
 const { parentPort, workerData } = require('node:worker_threads')
 const handler = import(workerData).then((program) => program.loadWorkerHandler())
@@ -81,7 +84,7 @@ class NodeWorkerThread<Request, Response> implements WorkerThread<Request, Respo
       this.#take()?.resolve({ kind: 'out-of-memory' })
       await this.stop()
     } catch (error) {
-      // The thread is still starting, or has ended and says why itself.
+      // The thread is still starting, or it has exited and its own event reports why.
       const isAbsent = (error as NodeJS.ErrnoException).code === 'ERR_WORKER_NOT_RUNNING'
       if (!isAbsent) this.#take()?.reject(error)
     }

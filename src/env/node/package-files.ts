@@ -1,10 +1,10 @@
-// Files that the package brings along to be served, read once and kept: they are few and small.
+// Static files that ship with the package and are served over HTTP. They are few and small, so they are read once and kept.
 
 import { existsSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 
-/** The files of one folder by name; empty where the folder is not there, as in a checkout that was never built. */
+/** Reads a folder's files, keyed by name. Empty if the folder is missing, as in a checkout that was never built. */
 export async function packageFiles(folder: string): Promise<ReadonlyMap<string, Uint8Array>> {
   const directory = join(packageRoot(), folder)
   if (!existsSync(directory)) return new Map()
@@ -12,7 +12,7 @@ export async function packageFiles(folder: string): Promise<ReadonlyMap<string, 
   return new Map(await Promise.all(names.map(async (name) => [name, await readFile(join(directory, name))] as const)))
 }
 
-/** This file is deeper in the sources than in what is built of them; the manifest is at the root of both. */
+/** Searches upwards for package.json, because this file's depth differs between the sources and the build. */
 export function packageRoot(): string {
   let directory = import.meta.dirname
   while (!existsSync(join(directory, 'package.json'))) directory = dirname(directory)

@@ -25,7 +25,7 @@ export class DiskPool {
             else reject(toDiskError(error, operation, path))
           })
         } catch (error) {
-          // Node checks arguments (a path with a zero byte, say) before it starts anything.
+          // Node throws synchronously for invalid arguments, such as a path with a zero byte.
           limiter?.release()
           reject(toDiskError(error, operation, path))
         }

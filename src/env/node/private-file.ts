@@ -1,10 +1,10 @@
-// A small file that only its owner may read: where a program notes down how it can be told things.
+// Small files that only their owner may read, in which a program records how it can be contacted.
 
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { toDiskError } from './disk-error.ts'
 
-/** Replaces the file as a whole. Fails with DiskError. */
+/** Replaces the file atomically. Fails with `DiskError`. */
 export async function writePrivateFile(path: string, text: string): Promise<void> {
   const next = `${path}.tmp`
   try {
@@ -16,7 +16,7 @@ export async function writePrivateFile(path: string, text: string): Promise<void
   }
 }
 
-/** As `writePrivateFile`, in a directory that is made where there is none. */
+/** Like `writePrivateFile`, but creates the directory if it is missing. */
 export async function placePrivateFile(path: string, text: string): Promise<void> {
   try {
     await mkdir(dirname(path), { recursive: true })
@@ -26,7 +26,7 @@ export async function placePrivateFile(path: string, text: string): Promise<void
   await writePrivateFile(path, text)
 }
 
-/** Undefined where there is none. Fails with DiskError. */
+/** Returns undefined if the file does not exist. Fails with `DiskError`. */
 export async function readPrivateFile(path: string): Promise<string | undefined> {
   try {
     return await readFile(path, 'utf8')

@@ -1,4 +1,4 @@
-// Which proxy the environment names for a URL, by the conventions that curl and Go share.
+// Selects the proxy for a URL from the environment variables, by the conventions that curl and Go share.
 
 import { BlockList, isIP } from 'node:net'
 import { NetError } from '../network.ts'
@@ -13,13 +13,13 @@ export interface HttpProxy {
   readonly headers: Readonly<Record<string, string>>
 }
 
-/** Brackets belong to the text of an IPv6 address, not to the address. */
+/** The URL's host, without the brackets around an IPv6 address. */
 export const hostOf = ({ hostname }: URL): string => hostname.replace(/^\[(.*)\]$/, '$1')
 
 export const portOf = ({ port, protocol }: URL): number =>
   port === '' ? (protocol === 'https:' ? 443 : 80) : Number(port)
 
-/** Undefined: connect directly. Fails with NetError if the variable is not the URL of an HTTP proxy. */
+/** Returns undefined for a direct connection. Fails with `NetError` if the variable is not the URL of an HTTP proxy. */
 export function proxyFor(to: URL, environment: Environment): HttpProxy | undefined {
   const read = (name: string): string => (environment[name.toLowerCase()] || environment[name] || '').trim()
   const variable = to.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY'
@@ -32,7 +32,7 @@ export function proxyFor(to: URL, environment: Environment): HttpProxy | undefin
   }
   const url = URL.parse(text.includes('://') ? text : `http://${text}`)
   if (url === null || (url.protocol !== 'http:' && url.protocol !== 'https:')) {
-    // Without the value, which may contain a password.
+    // The message omits the value, which may contain a password.
     throw new NetError('EINVAL', `${variable} must be a URL such as http://proxy:3128`)
   }
   const { unescape } = process.getBuiltinModule('node:querystring')
@@ -58,7 +58,7 @@ function matches(entry: string, host: string, port: number): boolean {
   return domain !== '' && (host === domain || host.endsWith(`.${domain}`))
 }
 
-/** Without `bits`, the block is the one address. Host names are not resolved. */
+/** Whether `host` is in the CIDR block. Without `bits`, the block is a single address. Host names are not resolved. */
 function isInBlock(host: string, network: string, bits?: number): boolean {
   const version = isIP(host)
   const [family, bitsMax] = version === 4 ? (['ipv4', 32] as const) : (['ipv6', 128] as const)

@@ -1,4 +1,4 @@
-// Requests through a proxy of the test's own, on loopback.
+// Tests requests through a loopback proxy that the test starts.
 
 import assert from 'node:assert/strict'
 import { createServer, type Server } from 'node:http'

@@ -1,6 +1,6 @@
-// Secrets that a command makes for people and programs.
+// Generates random secrets for CLI commands.
 
 import { randomBytes } from 'node:crypto'
 
-/** 160 bits, in characters that need no quotes anywhere. */
+/** 160 random bits in hex, which needs no quoting anywhere. */
 export const randomText = (): string => randomBytes(20).toString('hex')

@@ -1,4 +1,4 @@
-// A socket that reads in place, in a program that lives on after an exception. The contract of the network has all else.
+// Tests in-place socket reads in a program that survives an uncaught exception. The network contract covers everything else.
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'

@@ -1,20 +1,21 @@
-// Has a socket read into memory that its reader names. By itself Node takes new memory for each 64 KiB that arrive (16 KiB where they
-// are encrypted), and a large frame must be copied together from those.
+// Makes a socket read into buffers that its reader supplies. By default Node allocates a new buffer for every 64 KiB (16 KiB with
+// TLS), so a large frame has to be copied together.
 //
-// Node can do this (`onread`), but offers it only to who connects. So this sets on a standing socket what that option sets, where the
-// version of Node is one that was tried. Everything still goes through the socket's stream, which keeps order, pauses and ends as ever.
+// Node supports this (`onread`), but only for outgoing connections. So this module sets that option's internal fields on an
+// established socket, on tested Node versions only. Data still flows through the socket's stream, so ordering, pausing and closing
+// work as usual.
 
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { nodeSupports } from './runtime.ts'
 
-/** With less room, one more call of the system costs more than the copy that it saves. */
+/** With a smaller buffer, the extra system call costs more than the copy that it saves. */
 export const ROOM_BYTES_MIN = 32 << 10
 const SPARE_BYTES = 64 << 10
 
 /**
- * From now on the socket reads into what `room` gives. It asks after each chunk that was delivered, unless others wait behind it.
- * Where this Node does not allow it, the socket stays as it is.
+ * Makes the socket read into the buffers that `room` returns. `room` is called after each delivered chunk, unless more chunks are
+ * queued. On an unsupported Node version the socket is unchanged.
  */
 export function readInPlace(socket: Socket, room: () => Uint8Array | undefined): void {
   const inside = insideOf(socket)
@@ -29,7 +30,7 @@ export function readInPlace(socket: Socket, room: () => Uint8Array | undefined):
   Object.assign(socket, {
     [inside.onRead]: onRead,
     [inside.nextTarget]: () => (isSure && socket.readableLength === 0 ? room() : undefined) ?? spare,
-    // The socket's own would now start and stop reading without a look at how much its stream holds.
+    // With `onread` set, the socket's own methods would start and stop reading regardless of how much its stream has buffered.
     pause: stream.pause.bind(socket),
     resume: stream.resume.bind(socket),
     read: stream.read.bind(socket),
@@ -39,14 +40,15 @@ export function readInPlace(socket: Socket, room: () => Uint8Array | undefined):
     inside.readInto(spare)
   }
   readIntoSpare()
-  // After an exception Node misses the next target, and would read over what was delivered. A program that embeds a node may live on.
+  // After an uncaught exception, Node skips fetching the next buffer and would overwrite delivered bytes. A program that embeds a
+  // node may survive the exception.
   onceUncaught(socket, () => {
     isSure = false
     readIntoSpare()
   })
 }
 
-/** It holds while the socket is open. Node is told that one more listener is no leak. */
+/** Registers `listener` while the socket is open, and raises the listener limit so that Node does not warn of a leak. */
 function onceUncaught(socket: Socket, listener: () => void): void {
   const allow = (more: number): void => {
     const max = process.getMaxListeners()
@@ -61,7 +63,7 @@ function onceUncaught(socket: Socket, listener: () => void): void {
 }
 
 interface SocketInside {
-  /** The socket holds the memory here for as long as the system may write to it. */
+  /** The socket property that references the buffer for as long as the OS may write to it. */
   readonly target: symbol
   readonly onRead: symbol
   readonly nextTarget: symbol

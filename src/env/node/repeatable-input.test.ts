@@ -1,4 +1,4 @@
-// A file at standard input is read twice, from where it began for this process, and as far as it went the first time.
+// Tests that a file on standard input can be read twice, over the same byte range.
 
 import assert from 'node:assert/strict'
 import { appendFileSync, closeSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs'
@@ -18,7 +18,7 @@ async function textOf(input: RepeatableInput | undefined): Promise<string> {
   return Buffer.concat(chunks).toString()
 }
 
-test('a file is read twice, from where others left off, without what was added meanwhile', async () => {
+test('a file is read twice from its initial position, without data that was appended meanwhile', async () => {
   const text = 'x'.repeat(600_000)
   writeFileSync(path, `head\n${text}`)
   const fd = openSync(path, 'r')
@@ -32,7 +32,7 @@ test('a file is read twice, from where others left off, without what was added m
   closeSync(fd)
 })
 
-test('what is no file, or has no size, is read but once', () => {
+test('input that is not a file or has no size can be read only once', () => {
   writeFileSync(path, '')
   for (const name of [path, '/dev/null']) {
     const fd = openSync(name, 'r')

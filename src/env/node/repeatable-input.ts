@@ -1,4 +1,4 @@
-// Input that is a file, at standard input (`< orders.txt`) or by its name: it can be read from its beginning again.
+// Input that can be read more than once because it is a file, either on standard input (`< orders.txt`) or given by name.
 
 import { fstatSync, openSync, read, statSync } from 'node:fs'
 import { promisify } from 'node:util'
@@ -9,14 +9,14 @@ const readInto = promisify(read)
 
 export class RepeatableInput {
   readonly #fd: number
-  /** What the first reading went over; it may have begun behind what others read before. */
+  /** The byte range of the first read. It may not start at 0 if another process had already read from the descriptor. */
   #range: { readonly from: number; readonly to: number } | undefined
 
   private constructor(fd: number) {
     this.#fd = fd
   }
 
-  /** Undefined for pipes, terminals, devices, and what a system writes as it is read: that has no size. */
+  /** Returns undefined for pipes, terminals, devices and generated files that report no size. */
   static ofStandardInput(): RepeatableInput | undefined {
     return RepeatableInput.of(0)
   }
@@ -32,10 +32,10 @@ export class RepeatableInput {
     }
   }
 
-  /** Undefined for what is no file. Fails with DiskError. */
+  /** Returns undefined if the path is not a regular file. Fails with `DiskError`. */
   static open(path: string): RepeatableInput | undefined {
     try {
-      // Looked at before it is opened, which would wait for whoever writes to a pipe.
+      // Check the type before opening, because opening a named pipe blocks until it has a writer.
       return statSync(path).isFile() ? new RepeatableInput(openSync(path, 'r')) : undefined
     } catch (error) {
       throw toDiskError(error, 'read', path)
@@ -46,20 +46,20 @@ export class RepeatableInput {
     return fstatSync(this.#fd).size
   }
 
-  /** The first reading has to reach its end before there can be another, which gives the same part of the file. */
+  /** Yields the input. The first read must reach the end before another starts, and later reads yield the same byte range. */
   async *read(): AsyncGenerator<Uint8Array> {
     if (this.#range === undefined) return yield* this.#readFirst()
     let { from } = this.#range
     while (from < this.#range.to) {
       const chunk = await this.#chunk(from, Math.min(CHUNK_BYTES, this.#range.to - from))
-      // The file was cut meanwhile.
+      // The file has been truncated since the first read.
       if (chunk.length === 0) return
       from += chunk.length
       yield chunk
     }
   }
 
-  /** Node can't ask where a descriptor stands: that follows from the size, once the end is reached and stays where it is. */
+  /** Node can't query a descriptor's position, so the start is derived from the file size once the end is reached and stable. */
   async *#readFirst(): AsyncGenerator<Uint8Array> {
     let length = 0
     for (let endSeen = -1; ;) {

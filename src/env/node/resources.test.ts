@@ -7,7 +7,7 @@ import { cgroupLimits } from './resources.ts'
 const limits = (own: string, files: Readonly<Record<string, string>>) =>
   cgroupLimits((path) => (path === '/proc/self/cgroup' ? own : (files[path.replace('/sys/fs/cgroup/', '')] ?? '')))
 
-test('the lowest limit of a cgroup and its ancestors counts', () => {
+test('the lowest limit among a cgroup and its ancestors applies', () => {
   const files = {
     'a/b/cpu.max': 'max 100000\n',
     'a/cpu.max': '50000 100000\n',

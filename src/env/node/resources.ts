@@ -1,10 +1,10 @@
-// The cores and the memory that this process may use: the machine's, less what CPU affinity and Linux cgroups withhold.
+// The CPU cores and memory available to this process, taking CPU affinity and Linux cgroup limits into account.
 
 import { readFileSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
 
 export interface Resources {
-  /** A fraction under a CPU quota. */
+  /** May be fractional under a CPU quota. */
   readonly cores: number
   readonly memoryBytes: number
 }

@@ -1,4 +1,4 @@
-// A log file of bounded size: when it is full, it becomes `<path>.1`, in place of the one before, and a new one begins.
+// A log file of bounded size. When it is full, it replaces `<path>.1` and a new file is started.
 
 import { closeSync, fstatSync, openSync, renameSync, writeSync } from 'node:fs'
 import { toDiskError } from './disk-error.ts'
@@ -9,7 +9,7 @@ export class RotatingFile {
   #descriptor: number
   #bytes: number
 
-  /** Begins a new file. Fails with DiskError. `bytesMax` is of one file; there are two. */
+  /** Starts a new file. `bytesMax` applies to each of the two files. Fails with `DiskError`. */
   constructor(path: string, bytesMax: number) {
     this.path = path
     this.#bytesMax = bytesMax
@@ -22,7 +22,7 @@ export class RotatingFile {
     }
   }
 
-  /** Synchronous: what a process said last is there when its end is told. Fails with DiskError. */
+  /** Writes synchronously, so that a process's last output is in the file when its exit is reported. Fails with `DiskError`. */
   write(text: string): void {
     try {
       if (this.#bytes >= this.#bytesMax) this.#rotate()

@@ -1,4 +1,4 @@
-// Runs a program to its end with some bytes as its standard input. No shell is involved; its output goes where ours goes.
+// Runs a program to completion with the given bytes as standard input. No shell is involved, and it inherits this process's output.
 
 import { spawn } from 'node:child_process'
 import { access, constants, stat } from 'node:fs/promises'
@@ -18,7 +18,7 @@ export interface RunningJob {
   kill(): void
 }
 
-/** Why `startJob` would not find the program or could not run it; undefined if nothing is known against it. */
+/** Returns why `startJob` could not find or run the program, or undefined if there is no known problem. */
 export async function programProblem(program: string): Promise<string | undefined> {
   if (program.includes('/')) return fileProblem(program)
   const path = process.env['PATH']

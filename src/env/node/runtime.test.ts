@@ -14,7 +14,7 @@ const folder = temporaryFolder('compile-cache')
 const uid = process.getuid?.()
 const noUsers = { skip: uid === undefined && 'there are no user ids here' }
 
-test('the directory is made, for its user alone, and taken again', () => {
+test('the cache directory is created for its user only, and is reused', () => {
   const path = compileCacheDirectory(folder, uid)
   assert.equal(isPrivateDirectory(path, uid), true)
   if (uid !== undefined) assert.equal(statSync(path).mode & 0o777, 0o700)
@@ -26,17 +26,17 @@ test('the cache directory of a service comes first, if it exists', () => {
   assert.equal(compileCacheRoots({ CACHE_DIRECTORY: join(folder, 'absent'), TMPDIR: '/' })[0], '/')
 })
 
-test('a node says which optimizations an untested Node switches off', () => {
+test('a node warns about the optimizations that an untested Node version disables', () => {
   assert.equal(disabledOptimizationsWarning('24.21.0'), undefined)
   assert.match(disabledOptimizationsWarning('26.10.0') ?? '', /without garbage collector tuning on Node 26/)
   assert.match(disabledOptimizationsWarning('25.1.0') ?? '', /without in-place socket reads and garbage/)
 })
 
-test('users have directories of their own', () => {
+test('each user gets a separate directory', () => {
   assert.notEqual(compileCacheDirectory(folder, 1), compileCacheDirectory(folder, 2))
 })
 
-test('one that is somebody else’s, or that others may write to, is not used', noUsers, () => {
+test('a directory that another user owns or can write to is not used', noUsers, () => {
   const path = join(folder, 'open')
   mkdirSync(path)
   chmodSync(path, 0o755)
@@ -48,7 +48,7 @@ test('one that is somebody else’s, or that others may write to, is not used', 
   }
 })
 
-test('a link or a file in its place is not used, nor a place that can’t be made', () => {
+test('a symlink, a file or a path that cannot be created is not used', () => {
   const target = join(folder, 'target')
   mkdirSync(target, { mode: 0o700 })
   symlinkSync(target, join(folder, 'link'))

@@ -1,10 +1,9 @@
-// What this program needs of the Node that runs it: a new version, and its compile cache.
+// Checks the Node.js version and sets up the compile cache.
 //
-// That is compiled code which outlives the process: it saves a third of the processor time of a start. Whoever can write there decides
-// what we run, and Node's own default is one directory for all users of the machine, in which another could have put
-// something before us. So ours is private, and where it can't be had there is none.
+// The compile cache saves a third of the CPU time at startup. Anyone who can write to it controls the code that runs, and Node's
+// default directory is shared by all users of the machine. So Chronik uses a private directory, or no cache if it cannot get one.
 
-// The whole module: an older Node, which must still get as far as being refused, lacks the names.
+// Import the whole module, because an older Node lacks the named exports and must still reach the version check.
 import module from 'node:module'
 import { existsSync, lstatSync, mkdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -12,7 +11,7 @@ import { join } from 'node:path'
 
 const NODE_MAJOR_MIN = 24
 
-/** Undefined where this Node is new enough, else which one it is. */
+/** Returns the version and path of this Node.js if it is too old, otherwise undefined. */
 export function olderNode(): string | undefined {
   if (Number(process.versions.node.split('.')[0]) >= NODE_MAJOR_MIN) return undefined
   return `${process.version} (${process.execPath})`
@@ -38,7 +37,7 @@ export function disabledOptimizationsWarning(version: string = process.versions.
   return `running without ${off.join(' and ')} on Node ${version}; Chronik is tuned for Node ${NODE_MAJOR_MIN}`
 }
 
-/** For programs that embed a node. */
+/** Throws if this Node.js is too old. Used by programs that embed a node. */
 export function refuseOlderNode(): void {
   const older = olderNode()
   if (older === undefined) return
@@ -46,8 +45,8 @@ export function refuseOlderNode(): void {
 }
 
 /**
- * Where the compile cache may lie, best first. It matters most after a power cut, so places that survive a reboot come before /tmp.
- * systemd sets CACHE_DIRECTORY.
+ * The candidate directories for the compile cache, best first. The cache matters most after a power cut, so directories that survive
+ * a reboot come before /tmp. systemd sets CACHE_DIRECTORY.
  */
 export function compileCacheRoots(environment: NodeJS.ProcessEnv): string[] {
   const roots = [environment['CACHE_DIRECTORY']?.split(':')[0], environment['TMPDIR'], '/var/tmp', tmpdir()]
@@ -58,19 +57,19 @@ export function compileCacheDirectory(temporary: string, uid: number | undefined
   return join(temporary, uid === undefined ? 'chronik-compiled' : `chronik-compiled-${uid}`)
 }
 
-/** False where it is not there, can't be made, or others may write to it. */
+/** Creates the directory if needed. Returns false if that fails, another user owns it, or others may write to it. */
 export function isPrivateDirectory(path: string, uid: number | undefined): boolean {
   try {
     mkdirSync(path, { recursive: true, mode: 0o700 })
     const stat = lstatSync(path)
-    // Where there are no user ids, the temporary directory is the user's own.
+    // On systems without user ids, the temporary directory is already per user.
     return stat.isDirectory() && (uid === undefined || (stat.uid === uid && (stat.mode & 0o022) === 0))
   } catch {
     return false
   }
 }
 
-/** For what is loaded from here on. NODE_COMPILE_CACHE and NODE_DISABLE_COMPILE_CACHE have the last word, as ever. */
+/** Enables the cache for modules loaded from now on. NODE_COMPILE_CACHE and NODE_DISABLE_COMPILE_CACHE still take precedence. */
 export function useCompileCache(): void {
   const uid = process.getuid?.()
   const directory = compileCacheRoots(process.env)
@@ -79,7 +78,7 @@ export function useCompileCache(): void {
   if (directory !== undefined) module.enableCompileCache(directory)
 }
 
-/** Writes it now. Node does so when it exits, so that a node that is killed would leave the next start without. */
+/** Writes the cache now. Node writes it only at exit, so a killed node would leave none for its next start. */
 export function flushCompileCache(): void {
   module.flushCompileCache()
 }

@@ -1,4 +1,4 @@
-// A file that holds a secret: small, and for its owner's eyes.
+// Reads a small file that holds a secret and should be readable only by its owner.
 
 import { open } from 'node:fs/promises'
 import { DiskError } from '../disk.ts'
@@ -6,13 +6,13 @@ import { toDiskError } from './disk-error.ts'
 
 export interface SecretFile {
   readonly text: string
-  /** Any user of this machine can read it. */
+  /** True if any user of this machine can read the file. */
   readonly worldReadable: boolean
 }
 
 const BYTES_MAX = 4096
 
-/** Fails with DiskError where it can't be read, or is too large to be a secret. */
+/** Fails with `DiskError` if the file can't be read or is too large to be a secret. */
 export async function readSecretFile(path: string): Promise<SecretFile> {
   try {
     const file = await open(path, 'r')

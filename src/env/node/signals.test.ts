@@ -1,4 +1,4 @@
-// What ends with its terminal, and what outlives it: real processes, since Node has its own way with signals.
+// Tests which processes exit with their terminal and which outlive it. It uses real processes, because Node handles signals specially.
 
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -21,7 +21,7 @@ const script = `
   console.log('ready')
 `
 
-/** Started with these words, and ready. */
+/** Starts the script with these arguments and waits until it is ready. */
 async function start(...words: readonly string[]): Promise<{ child: ChildProcess; said: () => string }> {
   const child = spawn(process.execPath, ['--input-type=module', '-e', script, ...words], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -40,7 +40,7 @@ for (const [argument, ending] of [
   ['listen', 'ready\nSIGTERM\n'],
   ['', 'ready\n'],
 ] as const) {
-  test(`without a terminal, its end is nothing to a process that ${argument === '' ? 'does not listen' : 'listens'}`, async () => {
+  test(`without a terminal, SIGHUP does not affect a process that ${argument === '' ? 'does not listen' : 'listens'}`, async () => {
     const { child, said } = await start(argument)
     child.kill('SIGHUP')
     await new Promise((resolve) => setTimeout(resolve, 300))
@@ -51,7 +51,7 @@ for (const [argument, ending] of [
   })
 }
 
-test('the first process of a container ends by signals, unless it listens to them', async () => {
+test('PID 1 of a container exits on signals, unless it handles them', async () => {
   const idle = await start('first')
   idle.child.kill('SIGTERM')
   assert.deepEqual(await once(idle.child, 'close'), [143, null])

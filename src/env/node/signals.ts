@@ -1,4 +1,4 @@
-// What tells a process of the command line to stop: signals, and the end of its input.
+// The ways to stop a CLI process: signals, and the end of standard input.
 
 import { constants } from 'node:os'
 import { isatty } from 'node:tty'
@@ -6,27 +6,27 @@ import { isatty } from 'node:tty'
 export type StopSignal = 'SIGINT' | 'SIGTERM' | 'SIGHUP'
 
 /**
- * Ctrl-C in a terminal reaches every process of the foreground group, and npm passes it on as well, so that one key stroke
- * may arrive twice; a person needs longer than this to press again.
+ * Signals closer together than this count as one. Ctrl-C reaches the whole foreground process group and npm also forwards it, so one
+ * keystroke may arrive twice. A person takes longer to press it again.
  */
 export const REPEAT_MS = 300
 
 /**
- * Whether the end of a terminal concerns this process: not where its output goes elsewhere, as with `nohup`. That the signal was to be
- * ignored can't be asked, since Node gives each its default meaning as it starts.
+ * Whether SIGHUP should stop this process, which it should not if the output is redirected, as with `nohup`. An inherited SIG_IGN
+ * can't be detected, because Node resets all signals to their defaults at startup.
  */
 function isOfTerminal(): boolean {
   return isatty(1) || isatty(2)
 }
 
-/** For commands that do not listen to signals: what `nohup` started goes on. */
+/** Ignores SIGHUP under `nohup`, for commands that do not handle signals themselves. */
 export function outliveTerminal(): void {
   if (!isOfTerminal()) process.on('SIGHUP', () => undefined)
 }
 
 /**
- * The system spares the first process of a container every signal that it does not listen to. This has it end by them as any other,
- * unless a command listens as well.
+ * Makes PID 1 of a container exit on signals like any other process, unless a command also handles them. The kernel drops signals to
+ * PID 1 that have no handler.
  */
 export function endAsOthers(isFirstProcess = process.pid === 1): void {
   if (!isFirstProcess) return
@@ -37,7 +37,7 @@ export function endAsOthers(isFirstProcess = process.pid === 1): void {
   }
 }
 
-/** Calls `listener` on each of the signals instead of ending the process; the returned function undoes that. */
+/** Calls `listener` on each of the signals instead of exiting. Returns a function that removes the handlers. */
 export function onSignal(signals: readonly StopSignal[], listener: (signal: StopSignal) => void): () => void {
   const handlers = signals
     .filter((signal) => signal !== 'SIGHUP' || isOfTerminal())
@@ -48,7 +48,7 @@ export function onSignal(signals: readonly StopSignal[], listener: (signal: Stop
   }
 }
 
-/** Calls `listener` once, when standard input ends; what comes before is thrown away. The returned function undoes that. */
+/** Discards standard input and calls `listener` once when it ends. Returns a function that cancels this. */
 export function onInputEnd(listener: () => void): () => void {
   const { stdin } = process
   let over = false
@@ -56,7 +56,7 @@ export function onInputEnd(listener: () => void): () => void {
     if (!over) listener()
     over = true
   }
-  // A pipe whose other end died may fail rather than end.
+  // A pipe whose writer died may emit an error instead of `end`.
   for (const event of ['end', 'close', 'error']) stdin.on(event, end)
   stdin.resume()
   return () => {

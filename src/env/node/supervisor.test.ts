@@ -1,4 +1,4 @@
-// What reaches a supervisor, by way of a `systemd-notify` that writes down what it is told.
+// Tests supervisor notifications with a fake `systemd-notify` that records its arguments.
 
 import assert from 'node:assert/strict'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -12,7 +12,7 @@ import { temporaryFolder } from './testing/temporary-folder.ts'
 
 const folder = temporaryFolder('supervisor')
 
-/** Its script has `$0.heard` beside it. */
+/** Creates a fake `systemd-notify`. Its script records what it receives in `$0.heard`. */
 function notifier(name: string, script: string): { PATH: string; heard: () => string } {
   const directory = join(folder, name)
   const program = join(directory, 'systemd-notify')
@@ -25,7 +25,7 @@ function notifier(name: string, script: string): { PATH: string; heard: () => st
 
 const silent = createLogger({ level: 'silent' })
 
-test('a supervisor is told what was said, and other children of ours don’t know it', async () => {
+test('the supervisor receives the messages, and other child processes do not inherit its variables', async () => {
   const script = 'printf "%s|" "$NOTIFY_SOCKET" "$@" >>"$0.heard"; echo >>"$0.heard"'
   const { PATH, heard } = notifier('good', script)
   const watch = { WATCHDOG_USEC: '30000000', WATCHDOG_PID: String(process.pid) }
@@ -40,7 +40,7 @@ test('a supervisor is told what was said, and other children of ours don’t kno
   assert.equal(heard(), expected)
 })
 
-test('only the process that is watched has to give signs, and without a socket nobody listens', () => {
+test('the watchdog applies only to the watched process, and without a socket there is no supervisor', () => {
   const PATH = '/nowhere'
   const watchdog = (more: Record<string, string>): number | undefined =>
     takeSupervisor({ PATH, NOTIFY_SOCKET: '@s', ...more }, silent)?.silenceMsMax
@@ -50,7 +50,7 @@ test('only the process that is watched has to give signs, and without a socket n
   assert.equal(takeSupervisor({ PATH, WATCHDOG_USEC: '500000' }, silent), undefined)
 })
 
-test('a notifier that fails or is missing is named once', async () => {
+test('a failing or missing systemd-notify is logged once', async () => {
   for (const [PATH, reason] of [
     [notifier('bad', 'echo x >>"$0.heard"; echo "no such socket" >&2; exit 1').PATH, /="no such/],
     [notifier('slow', 'printf "in two " >&2; sleep 0.05; echo pieces >&2').PATH, /in two pieces/],
@@ -68,7 +68,7 @@ test('a notifier that fails or is missing is named once', async () => {
   }
 })
 
-test('a relay that was killed is followed by another', async () => {
+test('a relay shell that was killed is restarted', async () => {
   const { PATH, heard } = notifier('killed', 'echo "$@" >>"$0.heard"; [ "$1" != last ] || kill -9 $PPID')
   const supervisor = takeSupervisor({ PATH, NOTIFY_SOCKET: '/run/s' }, silent)
   supervisor?.tell('last')
@@ -77,7 +77,7 @@ test('a relay that was killed is followed by another', async () => {
     supervisor?.tell('more')
     return heard().includes('more')
   })
-  // No notifier may still write to the folder when that is removed.
+  // No notifier may still be writing to the folder when it is removed.
   supervisor?.tell('end')
   await eventually(() => heard().endsWith('end\n'))
 })

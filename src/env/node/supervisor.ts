@@ -1,7 +1,7 @@
-// The supervisor that started this process and wants to hear how it is: systemd, or another that speaks as sd_notify(3) does.
+// Sends status notifications to the supervisor that started this process: systemd, or another that implements sd_notify(3).
 //
-// It listens on a Unix datagram socket. Node can't write to those, and `systemd-notify` can, which is wherever systemd is. A shell that
-// runs as long as this process starts it for each message, so that this one forks only once, while it is small.
+// The supervisor listens on a Unix datagram socket, which Node can't write to, but `systemd-notify` can and ships with systemd. A
+// long-lived shell runs it for each message, so this process forks only once, while it is still small.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { Socket } from 'node:net'
@@ -9,18 +9,18 @@ import { createInterface } from 'node:readline'
 import type { Logger } from '../env.ts'
 
 export interface Supervisor {
-  /** It takes the process for hung after so long without WATCHDOG=1; undefined: never. */
+  /** The watchdog timeout: the process counts as hung after this long without WATCHDOG=1. Undefined if there is no watchdog. */
   readonly silenceMsMax: number | undefined
-  /** Each is an assignment of sd_notify(3), such as READY=1; together they are one message. */
+  /** Sends one message made of sd_notify(3) assignments, such as READY=1. */
   tell(...news: readonly string[]): void
 }
 
-/** What it says to the process that it started, and to none that this one starts. */
+/** The supervisor's environment variables. They apply only to this process, so its children must not inherit them. */
 const VARIABLES = ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID'] as const
 
 /**
- * One message a line, its assignments parted by tabs, until the input ends. A stop signals the whole service: the shell is needed until
- * the node has ended, so it and what it starts ignore that.
+ * The relay script. It reads one message per line, with tab-separated assignments, until its input ends. It and its children ignore
+ * stop signals, because those go to the whole service and the relay is needed until the node has exited.
  */
 const RELAY = `trap '' HUP INT TERM
 set -f
@@ -29,7 +29,7 @@ while IFS= read -r line; do
   systemd-notify $line </dev/null
 done`
 
-/** Undefined where nobody listens. Takes the variables out of `environment`, this process' own. */
+/** Returns the supervisor, or undefined if there is none. Removes its variables from `environment`, which is this process's own. */
 export function takeSupervisor(environment: Record<string, string | undefined>, log: Logger): Supervisor | undefined {
   const [socket, watchdog, watched] = VARIABLES.map((name) => environment[name])
   for (const name of VARIABLES) delete environment[name]
@@ -57,7 +57,7 @@ class Relay {
     this.#shell.stdin?.write(`${line}\n`)
   }
 
-  /** Anew where the last one was killed. None of its handles keeps this process alive. */
+  /** Starts the relay shell, again if the previous one was killed. None of its handles keeps this process alive. */
   #start(): ChildProcess {
     const shell = spawn('/bin/sh', ['-c', RELAY], { stdio: ['pipe', 'ignore', 'pipe'], env: { ...this.#environment } })
     const gone = (): void => {
@@ -68,16 +68,16 @@ class Relay {
       gone()
       this.#failed(error.message)
     })
-    // Whoever writes to one that ended a moment ago is told here; 'exit' says the same.
+    // Writing to a shell that has just exited raises an error here. The 'exit' event reports the same thing.
     shell.stdin?.on('error', gone)
-    // A shell writes one complaint in several pieces.
+    // Read whole lines, because a shell writes one error message in several pieces.
     createInterface({ input: shell.stderr }).on('line', (line) => this.#failed(line))
     shell.unref()
     for (const stream of shell.stdio) if (stream instanceof Socket) stream.unref()
     return shell
   }
 
-  /** Once: what fails does so with each message. */
+  /** Logs only the first failure, because it would repeat with every message. */
   #failed(reason: string): void {
     if (this.#hasFailed) return
     this.#hasFailed = true

@@ -1,4 +1,4 @@
-// A directory of its own for a node that was given none.
+// A temporary data directory for a node that was not given one.
 
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

@@ -1,4 +1,4 @@
-// How this program was started, so that it can start itself again and tell a person how to.
+// How this program was started, so that it can spawn itself and print commands for the user to run.
 
 import { existsSync, realpathSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
@@ -6,13 +6,13 @@ import { dirname, join, relative } from 'node:path'
 export interface ThisProgram {
   readonly program: string
   readonly args: readonly string[]
-  /** From the working directory: `./bin/chronik` of a checkout, else `chronik`. */
+  /** The command to show to users: the path of a checkout's `bin/chronik` from the working directory, or else `chronik`. */
   readonly text: string
 }
 
 export function thisProgram(): ThisProgram {
   const script = realpathSync(process.argv[1] ?? '')
-  // <root>/src/cli/main.ts or <root>/dist/cli/main.js; a package brings no sources along.
+  // The script is <root>/src/cli/main.ts or <root>/dist/cli/main.js. An installed package has no `src`.
   const root = join(dirname(script), '..', '..')
   return {
     program: process.execPath,

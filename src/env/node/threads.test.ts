@@ -1,10 +1,10 @@
-// Who gets how many threads of the pool.
+// Tests how the thread pool is divided.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { prepareThreads, threadShares } from './threads.ts'
 
-test('reads and look-ups leave the journal its threads', () => {
+test('reads and DNS lookups leave the journal its threads', () => {
   assert.deepEqual(threadShares({}), { readsApart: false, othersMax: 2, lookUpsMax: 1 })
   for (const [given, readsApart, othersMax, lookUpsMax] of [
     [undefined, true, 8, 8],

@@ -1,23 +1,23 @@
-// How the threads of libuv's pool are shared between the disk and look-ups of names. The pool serves its queue in order, so the journal
-// finds a free thread only while all others keep to their share.
+// Divides libuv's thread pool between the disk and DNS lookups. The pool's queue is FIFO, so the journal finds a free thread only if
+// all other users stay within their share.
 
 import { QUEUE_WIDTH, type QueueShares, WIDE_QUEUE_WIDTH } from '../disk-queues.ts'
 
 const POOL_SIZE = 'UV_THREADPOOL_SIZE'
-/** Those that are idle cost no memory that one could measure. */
+/** The default pool size. Idle threads use no measurable memory. */
 const THREADS = 20
-/** A program that embeds a node has so many, unless it says otherwise. */
+/** libuv's default pool size, which applies to a program that embeds a node unless it sets its own. */
 const THREADS_OF_LIBUV = 4
-/** The disk gets more than it must have only where so many are left for look-ups. */
+/** The disk gets more than its minimum share only if this many threads remain for DNS lookups. */
 const LOOK_UPS_WANTED = 8
 
-/** To be called before anything uses the pool, which keeps its size from then on. What somebody has set counts more. */
+/** Sets the pool size unless it is already set. Must be called before the pool's first use, which fixes its size. */
 export function prepareThreads(environment: NodeJS.ProcessEnv = process.env): void {
   environment[POOL_SIZE] ??= String(THREADS)
 }
 
 export interface ThreadShares extends QueueShares {
-  /** It is one where there are too few threads. libuv gives look-ups no more than half of the pool. */
+  /** The limit on concurrent DNS lookups, at least 1. libuv gives lookups at most half of the pool. */
   readonly lookUpsMax: number
 }
 

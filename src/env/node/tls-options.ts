@@ -1,4 +1,4 @@
-// What the ports say of encryption, as Node takes it.
+// Converts the ports' TLS options to Node's.
 
 import type { ConnectionOptions, SecureContextOptions } from 'node:tls'
 import { certificatesIn } from '../certificates.ts'
@@ -17,7 +17,7 @@ export function contextOf({ identity, authorities }: TlsTrust): SecureContextOpt
   return { ...identityOf(identity), ...caOf(authorities) }
 }
 
-/** Of the side that connects. */
+/** Node's TLS options for the client side. */
 export function connectOptionsOf(tls: ConnectTls): ConnectionOptions {
   const { identity, authorities, serverName, anyName, versions } = tls
   return {

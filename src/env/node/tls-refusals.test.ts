@@ -7,7 +7,7 @@ import { TestAuthority } from './testing/certificates.ts'
 
 const ALERT_UNKNOWN_CA = Uint8Array.of(0x15, 3, 3, 0, 2, 2, 48)
 
-test('a failed handshake names the client although it has reset the connection', async (t) => {
+test("a failed handshake reports the client's address even after it has reset the connection", async (t) => {
   const refused = Promise.withResolvers<string>()
   const { server } = encryptingServer(
     { host: '127.0.0.1', port: 0 },

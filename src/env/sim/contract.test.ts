@@ -1,4 +1,4 @@
-// The simulated ports pass the contract, under many seeds.
+// Runs the contract tests against the simulated ports, with many seeds.
 
 import { clockContract } from '../contract/clock-contract.ts'
 import { diskContract } from '../contract/disk-contract.ts'

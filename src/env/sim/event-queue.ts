@@ -1,15 +1,15 @@
-// Events in the order of their virtual time, then of their scheduling.
+// A priority queue of simulated events, ordered by virtual time and then by scheduling order.
 
 import { Heap } from '../../base/heap.ts'
 
 export interface SimEvent {
   readonly atMs: number
   readonly sequence: number
-  /** A number that says what kind of event it is, for the trace. */
+  /** The kind of event, for the trace hash. */
   readonly kind: number
   /** Undefined once cancelled. */
   run: (() => void) | undefined
-  /** Whose death makes it do nothing, where it is one process's. */
+  /** The simulated process that the event belongs to, if any. The event does nothing once that process has died. */
   readonly owner: object | undefined
 }
 
@@ -24,7 +24,7 @@ export class EventQueue {
     return this.#heap.size
   }
 
-  /** What a dead process waited for still comes, and does nothing: it must not keep all that the process was in memory. */
+  /** Turns a dead process's events into no-ops. They still fire, but no longer keep the process's state in memory. */
   disown(owner: object): void {
     for (const event of this.#heap) {
       if (event.owner === owner && event.run !== undefined) event.run = nothing

@@ -1,5 +1,5 @@
-// The simulator's only source of chance: sfc32 (Chris Doty-Humphrey, PractRand), seeded by hashing, split by label so
-// that one consumer's draws don't shift another's.
+// The simulator's only source of randomness: sfc32 (Chris Doty-Humphrey, PractRand), seeded by hashing. Generators are split by
+// label, so that one consumer's draws don't shift another's.
 
 import { assert } from '../../base/assert.ts'
 import type { Random } from '../env.ts'
@@ -64,7 +64,7 @@ export class Prng implements Random {
     return item
   }
 
-  /** A duration: mostly near `typical`, sometimes many times as long. */
+  /** A random latency: usually near `typical`, and occasionally many times as long. */
   latencyMs(typical: number): number {
     const draw = this.next() / 2 ** 32
     const scale = draw < 0.9 ? 0.5 + draw : draw < 0.99 ? 3 : 20

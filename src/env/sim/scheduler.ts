@@ -6,21 +6,21 @@
 import { assert } from '../../base/assert.ts'
 import { EventQueue, type SimEvent } from './event-queue.ts'
 
-/** What a dead process's code meets where it can't simply be left waiting: `host.fatal` throws it. */
+/** The error that `host.fatal` throws to unwind a dead simulated process, whose code cannot simply be left waiting there. */
 export class SimulatedExit extends Error {
   override readonly name = 'SimulatedExit'
 }
 
 export interface SimulationLimits {
-  /** Stop before events later than this; the clock then stands there. */
+  /** Stop before any event later than this, and advance the clock to this time. */
   readonly untilMs?: number
-  /** Asked before every event. */
+  /** A stop condition, checked before every event. */
   readonly until?: () => boolean
-  /** Fails the run after so many events: a livelock. Default ten million. */
+  /** The run fails as a livelock after this many events. Default: ten million. */
   readonly eventsMax?: number
 }
 
-/** `until`: the condition held. `time`: the time was reached. `idle`: no event is left. */
+/** Why a run ended: its `until` condition held, its `time` limit was reached, or it was `idle` with no events left. */
 export type RunEnd = 'until' | 'time' | 'idle'
 
 /** Kinds of event in the trace. */
@@ -33,7 +33,7 @@ export class Scheduler {
   #sequence = 0
   #events = 0
   #running = false
-  /** Real computations under way. */
+  /** The number of real computations in progress. */
   #computing = 0
   #failure: { readonly error: unknown } | undefined
   #hashLow = 0x811c9dc5
@@ -51,7 +51,7 @@ export class Scheduler {
     return this.#events
   }
 
-  /** Equal for two runs of one seed; anything that both did differently shows in it. */
+  /** A hash of everything that has happened. Two runs with the same seed must have the same hash. */
   get traceHash(): string {
     return [this.#hashHigh, this.#hashLow].map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('')
   }
@@ -81,12 +81,12 @@ export class Scheduler {
     return work
   }
 
-  /** The process has died. */
+  /** Turns the pending events of a dead process into no-ops. */
   disown(owner: object): void {
     this.#queue.disown(owner)
   }
 
-  /** Ends the run with this error: for failures that no promise of the test carries. */
+  /** Ends the run with this error. Use it for failures that no promise of the test would report. */
   fail(error: unknown): void {
     this.#failure ??= { error }
   }
@@ -103,7 +103,7 @@ export class Scheduler {
     }
   }
 
-  /** Runs until the promise settles; fails when the simulation goes idle, or the time passes, before. */
+  /** Runs until the promise settles. Throws if the simulation goes idle or `withinMs` passes first. */
   async settle<T>(promise: Promise<T>, options: { readonly withinMs?: number } = {}): Promise<T> {
     let settled = false
     const mark = (): void => {
@@ -139,8 +139,8 @@ export class Scheduler {
         }
         if (ahead < IMMEDIATES_AHEAD / 2) refill()
       }
-      // Node runs all microtasks between two immediates, so that having several scheduled costs nothing in isolation
-      // and saves a round of the event loop for each.
+      // Node runs all microtasks between two immediates, so scheduling several ahead keeps events isolated and saves an event loop
+      // iteration for each.
       const refill = (): void => {
         while (ahead < IMMEDIATES_AHEAD) {
           ahead += 1
@@ -179,7 +179,7 @@ export class Scheduler {
     return undefined
   }
 
-  /** A rejection that nothing handles fails the run, but for those of processes that ended by `fatal`. */
+  /** Makes unhandled rejections fail the run, except those of processes that exited through `fatal`. */
   #catchRejections(): () => void {
     const others = process.listeners('unhandledRejection')
     process.removeAllListeners('unhandledRejection')

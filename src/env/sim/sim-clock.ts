@@ -5,7 +5,7 @@ import type { Clock, Timer, Timers } from '../env.ts'
 import { EVENT, type Scheduler } from './scheduler.ts'
 import type { SimProcess } from './sim-process.ts'
 
-/** 2026-01-01T00:00:00Z: where every simulation begins. */
+/** The start time of every simulation: 2026-01-01T00:00:00Z. */
 export const SIM_EPOCH_MS = 1_767_225_600_000
 
 export class SimClock implements Clock {
@@ -37,7 +37,7 @@ export class SimTimers implements Timers {
 
   after(delayMs: number, callback: () => void): Timer {
     assert(delayMs >= 0, () => `delay ${delayMs}`)
-    // A little late, as real ones are; which of two equal delays is first stays the order of the calls.
+    // A zero delay fires slightly late, like a real timer. Timers with equal delays fire in call order.
     return this.#schedule(delayMs === 0 ? 0.01 : delayMs, EVENT.timer, callback)
   }
 
@@ -49,7 +49,7 @@ export class SimTimers implements Timers {
     if (!this.#process.alive) return { cancel: () => {} }
     let cancelled = false
     const run = (): void => {
-      // A process that was held may cancel it in the moment in which it goes on.
+      // A paused process may cancel the timer just as it resumes.
       this.#process.enter(() => {
         if (!cancelled) callback()
       })

@@ -1,6 +1,6 @@
-// One end of a simulated TCP connection. Bytes go from the sender's queue in segments of random size through the
-// link, in order, into the receiver's hands; a receiver that doesn't take them closes the window and so holds the
-// sender up. Segments wait while their link is blocked and go on when it heals.
+// One end of a simulated TCP connection. Bytes travel in order from the sender's queue to the receiver, in segments of random size. A
+// receiver that doesn't read closes the window, which stalls the sender. Segments wait while their link is blocked and continue when
+// it heals.
 
 import { assert } from '../../base/assert.ts'
 import { NetError, type Connection, type ConnectionHandlers, type NetAddress } from '../network.ts'
@@ -12,7 +12,7 @@ const HIGH_MARK_BYTES = 1 << 20
 const LOW_MARK_BYTES = 256 << 10
 const WINDOW_BYTES = 256 << 10
 const SEGMENT_BYTES_MAX = 64 << 10
-/** How long an ended connection may linger for the peer's own end. */
+/** How long a closed connection waits for the peer to close its side. */
 const LINGER_MS = 1_000
 /** After a blocked link has healed, the sender's next retransmission comes within this time. */
 const RETRANSMISSION_MS_MAX = 200
@@ -30,31 +30,31 @@ export class SimConnection implements Connection {
   hasSharedKey = false
   readonly #network: SimNetwork
   #peer: SimConnection | undefined
-  /** Where that was when they were connected: what is sent goes there. */
+  /** The peer's IP address at connect time. Segments are delivered only while the peer still has it. */
   #peerAddress: string | undefined
   #handlers: ConnectionHandlers | undefined
 
-  // Sending: queue → link → the peer's #arrived.
+  // Send side: bytes move from the queue over the link into the peer's `#arrived`.
   #queue: Uint8Array[] = []
   #queuedBytes = 0
-  /** Ever, with those that are queued. */
+  /** The total bytes ever written, including those still queued. */
   #writtenBytes = 0
-  /** Who wants to know when so many have left the queue, in order. */
+  /** The pending `onTaken` callbacks in order, each with the byte total at which it is due. */
   #awaiting: { readonly bytes: number; readonly onTaken: () => void }[] = []
   #windowUsed = 0
   #link: Segment[] = []
   #linkBusy = false
   #pumping = false
   #wantsDrain = false
-  /** After the queue an end goes out. */
+  /** True if a FIN is to be sent once the queue is empty. */
   #ending = false
   #endSent = false
 
-  // Receiving.
+  // Receive side.
   #arrived: Segment[] = []
   #delivering = false
   #paused = false
-  /** Still counts bytes, but drops them. */
+  /** If true, incoming bytes are acknowledged but dropped. */
   #deaf = false
   #closed = false
   #error: NetError | undefined
@@ -103,7 +103,7 @@ export class SimConnection implements Connection {
       this.#writtenBytes += chunk.byteLength
     }
     if (onTaken !== undefined) this.#awaiting.push({ bytes: this.#writtenBytes, onTaken })
-    // As write(2) does, the kernel mostly takes the bytes at once; where it doesn't, a sender that changes them too early is found.
+    // Like write(2), usually take the bytes immediately. The occasional delay exposes senders that modify them too early.
     const atOnce = !this.#pumping && !this.#wantsDrain && this.#network.chance.chance(0.75)
     if (atOnce) this.#pump()
     else this.#pumpSoon()
@@ -133,24 +133,24 @@ export class SimConnection implements Connection {
     if (!this.process.alive || this.#closed) return
     this.#deaf = true
     this.#dropQueue()
-    // The kernel sends an end, or a reset where bytes were left unread; either is possible at any time.
+    // A kernel sends a FIN, or a reset if bytes were left unread. Either can happen at any time, so pick randomly.
     this.#send(this.#network.chance.chance(0.5) ? { kind: 'end' } : { kind: 'reset' })
     this.#later(() => this.#finish())
   }
 
-  /** The connection breaks under both ends. */
+  /** Breaks the connection at both ends. */
   fail(code: string, message: string): void {
     for (const end of [this, this.#peer]) {
       if (end === undefined) continue
       end.#dropQueue()
       end.#link = []
-      // What is written until the processes hear of it goes nowhere: it would arrive without what is lost here.
+      // Discard writes until the processes see the failure, because they would otherwise arrive after a gap.
       end.#endSent = true
       end.#later(() => end.#finish(new NetError(code, message)))
     }
   }
 
-  /** The process died: what the kernel had is still sent, then an end or a reset. */
+  /** Called when the owning process dies. Bytes already in the kernel are still sent, followed by a FIN or a reset. */
   killOwner(): void {
     this.#dropQueue()
     if (!this.#endSent) {
@@ -161,12 +161,12 @@ export class SimConnection implements Connection {
     if (this.#link.length === 0) this.#network.remove(this)
   }
 
-  /** The process was held and goes on. */
+  /** Called when the owning process resumes after a pause. */
   ownerReleased(): void {
     this.#deliverSoon()
   }
 
-  /** The host lost its power: nothing more is sent, and what arrives is not even refused. */
+  /** Called when the host loses power. Nothing more is sent, not even a reset. */
   vanish(): void {
     this.#dropQueue()
     this.#link = []
@@ -210,7 +210,7 @@ export class SimConnection implements Connection {
     }
   }
 
-  /** Copies the next bytes out of the queue: mostly all that fit, sometimes only a few, across the writes' borders. */
+  /** Copies the next segment out of the queue, across write boundaries. It is usually as large as possible and sometimes tiny. */
   #cutSegment(): Uint8Array {
     const { chance } = this.#network
     const most = Math.min(this.#queuedBytes, SEGMENT_BYTES_MAX, WINDOW_BYTES - this.#windowUsed)
@@ -222,7 +222,7 @@ export class SimConnection implements Connection {
       const chunk = this.#queue[taken]
       assert(chunk !== undefined, 'the queue holds fewer bytes than counted')
       const left = segment.byteLength - filled
-      // Most chunks go whole; a view of each would cost more than the copy.
+      // Most chunks are copied whole, because a subarray for each would cost more than the copy.
       if (chunk.byteLength <= left) {
         segment.set(chunk, filled)
         filled += chunk.byteLength
@@ -242,7 +242,7 @@ export class SimConnection implements Connection {
   #send(segment: Segment): void {
     if (this.#endSent) return
     if (segment.kind !== 'data') this.#endSent = true
-    // A reset overtakes what has not left yet.
+    // A reset discards the segments that have not been delivered yet.
     if (segment.kind === 'reset') this.#link = []
     this.#link.push(segment)
     if (this.#linkBusy) return
@@ -255,7 +255,7 @@ export class SimConnection implements Connection {
     return this.#network.delayMs(this.hostName, this.peerHostName, bytes)
   }
 
-  /** Takes the first segment of the link to the peer, then the next. This is the kernel's work: it outlives the process. */
+  /** Delivers the link's segments to the peer one by one. This is the kernel's work, so it outlives the process. */
   #carry(delayMs: number): void {
     this.#network.scheduler.after(delayMs, EVENT.network, () => {
       this.#linkBusy = false
@@ -279,7 +279,7 @@ export class SimConnection implements Connection {
   #arrive(segment: Segment): void {
     this.#network.scheduler.trace(segment.kind === 'data' ? segment.bytes.byteLength : 0)
     if (this.#closed) {
-      // Nobody is here any more: the kernel answers bytes with a reset.
+      // The socket is closed, so the kernel responds to data with a reset.
       if (segment.kind === 'data') this.#answerWithReset()
       return
     }
@@ -326,7 +326,7 @@ export class SimConnection implements Connection {
     }
   }
 
-  /** The bytes go where the receiver wants them, if they fit there. */
+  /** Copies the bytes into the receiver's own buffer, if it supplies one. */
   #placed(bytes: Uint8Array): Uint8Array {
     const room = this.#handlers?.room?.(bytes.length)
     if (room === undefined) return bytes
@@ -334,7 +334,7 @@ export class SimConnection implements Connection {
     return room.subarray(0, bytes.length)
   }
 
-  /** Reports the end at once; what is queued is still sent, then this side ends too. */
+  /** Reports the peer's close immediately. Queued bytes are still sent, and then this side closes too. */
   #peerEnded(): void {
     this.#deaf = true
     this.#ending = true

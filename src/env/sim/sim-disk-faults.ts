@@ -1,4 +1,4 @@
-// What can go wrong with a simulated disk while it runs.
+// Fault injection for a running simulated disk.
 
 import type { DiskErrorCode } from '../disk.ts'
 import type { Prng } from './prng.ts'
@@ -7,28 +7,28 @@ export type FaultyOperation = 'open' | 'read' | 'write' | 'sync' | 'truncate' | 
 
 export interface DiskFault {
   readonly operation: FaultyOperation
-  /** Files it strikes; all by default. */
+  /** The paths that the fault applies to. Default: all. */
   readonly path?: RegExp
   readonly code: DiskErrorCode
-  /** Per operation; 1 by default. */
+  /** The probability per operation. Default: 1. */
   readonly probability?: number
-  /** Gone after striking so often. */
+  /** The fault ends after it has occurred this many times. */
   readonly times?: number
 }
 
 export class DiskFaults {
   readonly #chance: Prng
   #rules: { readonly fault: DiskFault; left: number }[] = []
-  /** Operations that begin before this virtual time end after it. */
+  /** Operations that start before this virtual time complete only after it. */
   stalledUntilMs = 0
-  /** Syncs take so many times as long as those of a fast disk: a choice of the machine's, not a fault. */
+  /** The factor by which syncs are slower than on a fast disk. It is a property of the machine, not a fault. */
   syncSlowness = 1
 
   constructor(chance: Prng) {
     this.#chance = chance
   }
 
-  /** Returns what ends the fault. */
+  /** Adds a fault and returns a function that removes it. */
   add(fault: DiskFault): () => void {
     const rule = { fault, left: fault.times ?? Number.POSITIVE_INFINITY }
     this.#rules.push(rule)

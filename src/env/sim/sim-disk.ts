@@ -1,5 +1,5 @@
-// The disk port of one simulated process: the file system of its host, with time, faults and a death that can strike
-// between any two steps.
+// The disk port of one simulated process. It adds latency and faults to its host's file system, and the process can die between any
+// two steps.
 
 import {
   DiskError,
@@ -26,14 +26,14 @@ const OPERATION_MS = 0.04
 const SYNC_MS = 0.25
 const BYTES_PER_MS = 1_000_000
 
-/** What of a host its processes' disk ports share. */
+/** The host state that the disk ports of its successive processes share. */
 export interface SimDiskHost {
   readonly name: string
   readonly files: SimFileSystem
   readonly faults: DiskFaults
   readonly locks: Map<string, SimProcess>
   readonly clock: Pick<Clock, 'nowMs'>
-  /** Called after every step of an operation, where a crash may strike. */
+  /** Called after every step of an operation, so that a test can inject a crash there. */
   stepped(operation: string): void
 }
 
@@ -42,11 +42,11 @@ export interface OperationPlan<T> {
   readonly path: string
   readonly lane: DiskLane
   readonly bytes?: number
-  /** What it does to the file system; runs at a random moment between the call and its return. */
+  /** Applies the operation to the file system. It runs at a random moment between the call and its return. */
   readonly effect: () => T
-  /** Instead of `effect` when the operation fails; may leave any part of it done. */
+  /** Runs instead of `effect` when the operation fails, and may apply any part of it. */
   readonly failing?: (code: DiskErrorCode) => void
-  /** Instead of `effect` when the process dies before it: the call may have come half-way. */
+  /** May run instead of `effect` if the process dies first, and applies part of the operation. */
   readonly dying?: () => void
 }
 
@@ -56,7 +56,7 @@ export class SimDisk implements Disk {
   readonly #scheduler: Scheduler
   readonly #chance: Prng
   readonly #queues = new DiskQueues({ readsApart: true, othersMax: WIDE_QUEUE_WIDTH })
-  /** Of the operations in progress, what happens to them when the process dies. */
+  /** One callback per operation in progress, which decides its fate when the process dies. */
   readonly #dying = new Set<() => void>()
 
   constructor(host: SimDiskHost, process: SimProcess, scheduler: Scheduler, chance: Prng) {
@@ -78,7 +78,7 @@ export class SimDisk implements Disk {
     return !this.#process.alive
   }
 
-  /** The process has died: each call in progress has done its work, a part of it, or nothing. */
+  /** Called when the process dies. Each operation in progress is applied fully, partly or not at all. */
   kill(): void {
     for (const die of this.#dying) die()
     this.#dying.clear()
@@ -152,7 +152,7 @@ export class SimDisk implements Disk {
     throw new DiskError(code, plan.operation, plan.path, 'injected')
   }
 
-  /** As a share of the duration: at the call, at the return, or anywhere between. */
+  /** Picks when the effect happens, as a fraction of the duration: at the call, at the return, or in between. */
   #pickMoment(): number {
     const draw = this.#chance.below(3)
     return draw === 0 ? 0 : draw === 1 ? 1 : this.#chance.float()
@@ -210,7 +210,7 @@ export class SimDisk implements Disk {
     return this.#simple('stat', path, () => this.files.find(path)?.id)
   }
 
-  /** By the wall clock of the host. */
+  /** The host's wall-clock time. */
   get nowMs(): number {
     return this.#host.clock.nowMs()
   }
@@ -232,7 +232,7 @@ export class SimDisk implements Disk {
   }
 
   async syncDirectory(path: string): Promise<void> {
-    // What was done before the call is what must become durable; what is done meanwhile may wait.
+    // Only changes made before the call must become durable, so take the mark now.
     let found: { readonly directory: SimDirectory } | { readonly error: unknown }
     try {
       found = { directory: this.files.directory(path, 'syncDirectory') }

@@ -1,5 +1,5 @@
-// The names of a simulated disk: a tree of directories, again as processes see it and as it is durable, with the changes
-// of names in between. Contents are in `sim-inode.ts`. It outlives processes; it knows no time and no faults.
+// The namespace of a simulated disk: the directory tree as processes see it, the durable tree, and the unsynced changes between them.
+// File contents are in `sim-inode.ts`. It outlives processes and has no notion of time or faults.
 
 import { assert } from '../../base/assert.ts'
 import { DiskError, type DirectoryEntry, type EntryKind } from '../disk.ts'
@@ -19,7 +19,7 @@ export class SimDirectory {
 
 export type SimNode = SimInode | SimDirectory
 
-/** A change of names that happens whole or not at all. */
+/** An atomic change to the namespace. */
 interface NameChange {
   readonly id: number
   readonly node: SimNode
@@ -32,7 +32,7 @@ interface NameEdit {
   readonly node: SimNode | undefined
 }
 
-/** A disk that no machine has at the moment. */
+/** The contents of a disk that has been removed from its machine. */
 export interface RemovedDisk {
   readonly entries: ReadonlyMap<string, SimNode>
   readonly durable: ReadonlyMap<string, SimNode>
@@ -45,11 +45,11 @@ export class SimFileSystem {
   readonly #paths = new Map<string, readonly string[]>()
   #changes: NameChange[] = []
   #nextId = 1
-  /** Bytes of all files that have a name. */
+  /** The total size of all files that have not been unlinked. */
   usedBytes = 0
   capacityBytes = Number.MAX_SAFE_INTEGER
 
-  /** Another, empty disk in the place of this one, which may be put back. */
+  /** Replaces the disk with an empty one, and returns the old one for `putBack`. */
   takeOut(): RemovedDisk {
     const { entries, durable } = this.#root
     const removed = {
@@ -81,7 +81,7 @@ export class SimFileSystem {
     return Math.max(0, this.capacityBytes - this.usedBytes)
   }
 
-  /** Undefined where there is nothing of that name, or a file on the way. */
+  /** Returns undefined if the path does not exist or one of its parents is a file. */
   find(path: string): SimNode | undefined {
     let node: SimNode | undefined = this.#root
     for (const name of this.#namesOf(path)) {
@@ -96,7 +96,7 @@ export class SimFileSystem {
     return this.#directory(path, operation, names, names.length)
   }
 
-  /** That of the first `depth` names of the path. */
+  /** The directory at the first `depth` components of the path. */
   #directory(path: string, operation: string, names: readonly string[], depth: number): SimDirectory {
     let node: SimNode = this.#root
     for (let i = 0; i < depth; i++) {
@@ -171,12 +171,12 @@ export class SimFileSystem {
     this.#change(node, [{ ...this.#place(path, 'removeDirectory'), node: undefined }])
   }
 
-  /** Names all changes so far, for `syncDirectory`. */
+  /** Returns a mark that covers all changes so far, for `syncDirectory`. */
   mark(): number {
     return this.#nextId - 1
   }
 
-  /** Makes the changes up to the mark in this directory durable, and those that they build on. */
+  /** Makes this directory's changes up to `mark` durable, along with the changes that they depend on. */
   syncDirectory(directory: SimDirectory, mark: number): void {
     const nodes = new Set<SimNode>()
     const kept: NameChange[] = []
@@ -191,7 +191,7 @@ export class SimFileSystem {
     this.#changes = this.#changes.filter((change) => !kept.includes(change))
   }
 
-  /** The power fails: names and contents become what was durable and any part of what was not. */
+  /** Simulates a power cut. Names and contents revert to their durable state plus any part of the unsynced changes. */
   cutPower(mode: CutMode, chance: Prng): void {
     const inOrder = chance.chance(0.5)
     const share = mode === 'lose' ? 0 : mode === 'keep' ? 1 : chance.float()
@@ -199,7 +199,7 @@ export class SimFileSystem {
     let stopped = false
     for (const change of this.#changes) {
       const keep = share === 1 || (share > 0 && chance.chance(share))
-      // A change of a node never overtakes an earlier one of it: a file has one name at a time.
+      // A change never survives without the earlier changes to the same node, because a file has one name at a time.
       if (stopped || lost.has(change.node) || !keep) {
         lost.add(change.node)
         stopped = inOrder
@@ -212,7 +212,7 @@ export class SimFileSystem {
     this.#restore(this.#root, mode, chance)
   }
 
-  /** Every file with its path, in the order of the paths. */
+  /** Every file with its path, sorted by path. */
   files(): { readonly path: string; readonly file: SimInode }[] {
     const found: { path: string; file: SimInode }[] = []
     const walk = (directory: SimDirectory, path: string): void => {
@@ -260,7 +260,7 @@ export class SimFileSystem {
     return { directory: this.#directory(path, operation, names, names.length - 1), name }
   }
 
-  /** Paths come again and again. */
+  /** Splits a path into components. The result is cached, because the same paths recur constantly. */
   #namesOf(path: string): readonly string[] {
     let names = this.#paths.get(path)
     if (names === undefined) {

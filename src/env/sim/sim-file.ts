@@ -32,7 +32,7 @@ export class SimFile implements DiskFile {
     await this.#during('write', () => this.#write(chunks, position))
   }
 
-  /** In two steps, as a kernel does it: the power may fail, and the process die, between them and in each. */
+  /** Writes and syncs in two steps, as a kernel does. A power cut or a kill can happen during or between them. */
   async writeDurably(chunks: readonly Uint8Array[], position: number): Promise<void> {
     await this.#during('write', async () => {
       const change = await this.#write(chunks, position)
@@ -43,7 +43,7 @@ export class SimFile implements DiskFile {
     })
   }
 
-  /** Returns the number of the change. */
+  /** Returns the id of the change. */
   #write(chunks: readonly Uint8Array[], position: number): Promise<number> {
     const bytes = chunks.reduce((sum, chunk) => sum + chunk.byteLength, 0)
     const part = (): void => this.#writePart(chunks, position, this.#disk.chance.below(bytes + 1))
@@ -73,7 +73,7 @@ export class SimFile implements DiskFile {
     return change
   }
 
-  /** The first `count` bytes at most, where there is space for them. */
+  /** Applies a partial write: at most the first `count` bytes, and only if the disk has space for them. */
   #writePart(chunks: readonly Uint8Array[], position: number, count: number): void {
     if (!this.#writable) return
     const bytes = Buffer.concat(chunks).subarray(0, count - (count % SECTOR_BYTES))

@@ -1,4 +1,4 @@
-// One simulated machine: a disk that lasts, and one process after the other.
+// One simulated machine: a persistent disk, and one process at a time.
 
 import { assert } from '../../base/assert.ts'
 import type { Env, Host, LogFields, Logger, LogLevel } from '../env.ts'
@@ -17,7 +17,7 @@ import { simWorkers } from './sim-workers.ts'
 
 const MEMORY_BYTES = 50 << 20
 
-/** What hosts share. */
+/** The state that all hosts of a simulation share. */
 export interface SimWorld {
   readonly scheduler: Scheduler
   readonly network: SimNetwork
@@ -28,11 +28,11 @@ export class SimHost {
   readonly name: string
   readonly files = new SimFileSystem()
   readonly faults: DiskFaults
-  /** Added to the wall clock; change it for skew and jumps. */
+  /** The offset added to the wall clock. Change it to simulate skew and jumps. */
   skewMs = 0
-  /** Called after every step of every disk operation; may kill or cut the power. */
+  /** Called after every step of every disk operation. It may kill the process or cut the power. */
   onDiskStep: ((operation: string) => void) | undefined
-  /** What `fatal` was called with, oldest first. */
+  /** The messages passed to `fatal`, oldest first. */
   readonly fatals: string[] = []
   readonly #world: SimWorld
   readonly #chance: Prng
@@ -61,12 +61,12 @@ export class SimHost {
     return this.#process !== undefined
   }
 
-  /** Whatever processes send to this port over the outgoing HTTP port is answered so, whether this host runs one or not. */
+  /** Installs a handler for outgoing HTTP requests to this port. It works whether or not a process runs on this host. */
   answerHttp(port: number, answer: AnswerOutgoing): void {
     this.#net.http.set(port, answer)
   }
 
-  /** A new process, with ports of its own. */
+  /** Starts a new process and returns its environment. */
   boot(): Env {
     assert(this.#process === undefined, () => `${this.name} runs already`)
     this.#boots += 1
@@ -89,7 +89,7 @@ export class SimHost {
     }
   }
 
-  /** SIGKILL: nothing of the process happens any more; its files stay as they are in the page cache. */
+  /** SIGKILL: the process stops completely, and its writes stay in the page cache. */
   kill(): void {
     const process = this.#process
     if (process === undefined) return
@@ -105,7 +105,7 @@ export class SimHost {
     return this.#process?.state.held === true
   }
 
-  /** SIGSTOP: nothing happens in the process; its kernel goes on to take bytes and connections, and to carry out what was asked. */
+  /** SIGSTOP: the process stops running, but its kernel still accepts bytes and connections and completes pending I/O. */
   pause(): void {
     this.#process?.state.hold()
     this.#world.scheduler.traceText(`pause ${this.name}`)
@@ -123,7 +123,7 @@ export class SimHost {
     network.processReleased(process.state)
   }
 
-  /** The power fails, of a running process or after its death: what was not synced may be lost. */
+  /** Cuts the power, whether or not a process is running. Unsynced data may be lost. */
   powerCut(mode: CutMode = this.#pickCutMode()): void {
     const process = this.#process
     this.#process = undefined
@@ -137,14 +137,14 @@ export class SimHost {
     this.files.cutPower(mode, this.#chance)
   }
 
-  /** The process dies, and the machine gets an empty disk. */
+  /** Kills the process and empties the disk. */
   wipe(): void {
     this.kill()
     this.#world.scheduler.traceText(`wipe ${this.name}`)
     this.files.clear()
   }
 
-  /** Flips a random bit of a random file among those that match; undefined when none has a byte. */
+  /** Flips a random bit in a random matching file. Returns undefined if no matching file has any bytes. */
   flipBit(path: RegExp): { readonly path: string; readonly position: number } | undefined {
     const found = this.files.files().filter((entry) => path.test(entry.path) && entry.file.bytes > 0)
     if (found.length === 0) return undefined
@@ -154,7 +154,7 @@ export class SimHost {
     return { path: flipped, position }
   }
 
-  /** Disk operations that begin in the next `durationMs` end only after it. */
+  /** Disk operations that start within the next `durationMs` complete only after that time. */
   stallDisk(durationMs: number): void {
     this.faults.stalledUntilMs = this.#world.scheduler.nowMs + durationMs
   }
@@ -182,7 +182,7 @@ export class SimHost {
       memoryBytes: () => MEMORY_BYTES,
       cpuSeconds: () => 0,
       descriptors: () => Promise.resolve(undefined),
-      // No turn takes any time here.
+      // Event loop turns take no simulated time, so there is never any lag.
       watchLoop: () => () => {},
     }
   }

@@ -1,11 +1,11 @@
-// The content of one simulated file, twice: as processes see it (the page cache) and as it lies on the platter, with the
-// changes in between that no sync has made durable yet. A power cut keeps any subset of those changes, sector by sector.
+// The content of one simulated file: the page cache that processes see, the durable bytes on disk, and the unsynced changes between
+// them. A power cut keeps any subset of those changes, sector by sector.
 
 import type { Prng } from './prng.ts'
 import { SparseBytes } from './sparse-bytes.ts'
 
 export const SECTOR_BYTES = 512
-/** Beyond so many unsynced changes the oldest are written back, as a kernel does in the background. */
+/** Beyond this many unsynced changes, the oldest are written back, as a kernel does in the background. */
 const PENDING_MAX = 512
 
 interface PendingWrite {
@@ -13,9 +13,9 @@ interface PendingWrite {
   readonly id: number
   /** Sector-aligned. */
   readonly start: number
-  /** The touched sectors whole, as they were right after the write: a disk writes sectors, never parts of one. Replaced, never changed. */
+  /** The full content of the touched sectors right after the write, because disks write whole sectors. It is replaced, never mutated. */
   image: Uint8Array
-  /** Where the written bytes end; the file is at least that long. */
+  /** The end position of the written bytes. The file is at least this long. */
   readonly end: number
 }
 
@@ -27,15 +27,15 @@ interface PendingTruncate {
 
 type Pending = PendingWrite | PendingTruncate
 
-/** What a power cut does to what was not synced. */
+/** What a power cut does to unsynced changes: lose all, keep all, or keep a random mix. */
 export type CutMode = 'lose' | 'keep' | 'mix'
 
 export class SimInode {
   readonly kind = 'file'
   readonly id: number
-  /** By the wall clock. */
+  /** The modification time by the host's wall clock. */
   modifiedMs = 0
-  /** Without a name its bytes no longer count. */
+  /** False once the file is unlinked. Its bytes then no longer count as used space. */
   named = true
   readonly #cache = new SparseBytes()
   readonly #durable = new SparseBytes()
@@ -54,7 +54,7 @@ export class SimInode {
     return this.#cache.read(target, position)
   }
 
-  /** Returns the change's number. */
+  /** Writes to the page cache and returns the id of the change. */
   write(bytes: Uint8Array, position: number): number {
     if (bytes.byteLength === 0) return 0
     const end = position + bytes.byteLength
@@ -71,7 +71,7 @@ export class SimInode {
     this.#push({ kind: 'truncate', id: this.#nextId++, bytes })
   }
 
-  /** Names all changes so far, for `sync`. */
+  /** Returns a mark that covers all changes so far, for `sync`. */
   mark(): number {
     return this.#nextId - 1
   }
@@ -85,14 +85,14 @@ export class SimInode {
   }
 
   /**
-   * Makes one write durable, whatever was written before it; but a file system keeps the order of its sizes, and what lies in the
-   * same sectors goes with it.
+   * Makes one write durable without the earlier ones. Earlier truncations are synced too, because file systems order size changes,
+   * and so is other data in the same sectors.
    */
   syncWrite(id: number): void {
     const cut = this.#pending.findLast((change) => change.kind === 'truncate' && change.id < id)
     if (cut !== undefined) this.sync(cut.id)
     const write = this.#pending.find((change) => change.id === id)
-    // The kernel may have written it back meanwhile.
+    // Background writeback may have made it durable already.
     if (write?.kind !== 'write') return
     this.#applyWhole(write)
     for (const earlier of this.#pending) {
@@ -106,7 +106,7 @@ export class SimInode {
     this.#durable.write(image.subarray(0, this.#durable.bytes - start), start)
   }
 
-  /** A sync that failed: any part was written, and the pages count as clean, so that no later sync writes them. */
+  /** Simulates a failed fsync: any part may have been written, and the pages are marked clean, so no later sync retries them. */
   failSync(mark: number, chance: Prng): void {
     for (const change of this.#take(mark)) {
       if (change.kind === 'truncate') this.#durable.resize(change.bytes)
@@ -117,8 +117,7 @@ export class SimInode {
   cutPower(mode: CutMode, chance: Prng): void {
     const share = mode === 'lose' ? 0 : mode === 'keep' ? 1 : chance.float()
     const keep = (): boolean => share === 1 || (share > 0 && chance.chance(share))
-    // A file system orders its changes of sizes: once a truncation is lost, so are the later ones and what was written
-    // above it since.
+    // File systems order size changes. Once a truncation is lost, so are later truncations and later writes above it.
     let lostAbove = Number.POSITIVE_INFINITY
     for (const change of this.#take(this.mark())) {
       if (change.kind === 'write') {
@@ -132,7 +131,7 @@ export class SimInode {
     this.#cache.become(this.#durable)
   }
 
-  /** Damages what lies on the platter and what is cached of it. */
+  /** Flips a bit both on disk and in the page cache. */
   flipBit(position: number, bit: number): void {
     this.#cache.flip(position, bit)
     this.#durable.flip(position, bit)
@@ -152,8 +151,7 @@ export class SimInode {
 
   #apply(write: PendingWrite, keep: (sectorEnd: number) => boolean, lostAbove = Number.POSITIVE_INFINITY): void {
     const { start, image } = write
-    // The new size and the new data are separate writes: either may be there without the other, and the size may have
-    // moved a part of the way.
+    // The new size and the new data are separate writes. Either may survive without the other, and the size may grow only partly.
     const before = this.#durable.bytes
     let bytes = before
     for (let at = 0; at < image.byteLength; at += SECTOR_BYTES) {
@@ -171,7 +169,7 @@ export class SimInode {
   }
 }
 
-/** What `write` has of the sectors of an `earlier` one, which would else come back when that becomes durable. */
+/** Copies the overlapping sectors of `write` into an `earlier` write, so that old data does not reappear when that one becomes durable. */
 function lay(write: PendingWrite, earlier: PendingWrite): void {
   const from = Math.max(write.start, earlier.start)
   const to = Math.min(write.start + write.image.length, earlier.start + earlier.image.length)

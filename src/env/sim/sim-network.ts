@@ -1,5 +1,4 @@
-// The simulated network: hosts by name, listeners, connects, and what is wrong with the links between them. The streams
-// are in `sim-connection.ts`.
+// The simulated network: named hosts, listeners, connection setup and link faults. The byte streams are in `sim-connection.ts`.
 
 import { assert } from '../../base/assert.ts'
 import { isAddress } from '../../base/hosts.ts'
@@ -26,7 +25,7 @@ const FIRST_FREE_PORT = 32_768
 const LOCAL_NAMES: ReadonlySet<string> = new Set(['127.0.0.1', 'localhost', '0.0.0.0', '::', '::1'])
 
 export interface LinkQuality {
-  /** Typical one-way delay; some are many times as long. */
+  /** The typical one-way delay. Occasional delays are many times as long. */
   readonly latencyMs: number
   readonly bytesPerMs: number
 }
@@ -36,12 +35,12 @@ const LINK: LinkQuality = { latencyMs: 0.2, bytesPerMs: 1_000_000 }
 /** A host as the network sees it. */
 export interface NetHost {
   readonly name: string
-  /** Where it is reached; what leads there is for the name server to say. */
+  /** The host's current IP address. DNS may still return an older one. */
   address: string
-  /** False while its power is off: nothing answers, not even with a reset. */
+  /** False while the power is off. The host then does not respond, not even with a reset. */
   powered: boolean
   readonly listeners: Map<number, Listening>
-  /** What answers HTTP there, by port. */
+  /** The host's HTTP handlers, by port. */
   readonly http: Map<number, AnswerOutgoing>
   nextPort: number
 }
@@ -53,16 +52,16 @@ interface Listening {
   options: ListenOptions
 }
 
-/** The wires between all hosts. */
+/** The links between all hosts. */
 export class SimNetwork {
-  /** Of outgoing HTTP: resets the connection of a request that nobody will answer. */
+  /** One callback per outgoing HTTP request that will never get a response. Calling it resets the connection. */
   readonly unanswered = new Set<() => void>()
   readonly scheduler: Scheduler
   readonly chance: Prng
   readonly #hosts = new Map<string, NetHost>()
-  /** What the name server tells: the address of a name, also one that the host has no more. */
+  /** The DNS records, from name to address. An address may be stale. */
   readonly #told = new Map<string, string>()
-  /** That hosts have had, and others may get. */
+  /** Addresses that hosts have given up and that others may get. */
   readonly #freeAddresses: string[] = []
   #addresses = 0
   readonly #blocked = new Set<string>()
@@ -96,8 +95,8 @@ export class SimNetwork {
   }
 
   /**
-   * The host has another address from now on, perhaps one that another host had. What is sent to the old one goes nowhere, until somebody
-   * else has it. The name server hears of it after `lagMs`.
+   * Gives the host a new address, possibly one that another host had. Traffic to the old address is lost until another host gets it.
+   * DNS is updated after `lagMs`.
    */
   renumber(name: string, lagMs: number): void {
     const host = this.#hosts.get(name)
@@ -115,18 +114,18 @@ export class SimNetwork {
     })
   }
 
-  /** What the name server says from now on; undefined: that nobody has the name. */
+  /** Sets the DNS record for `name`, or removes it if `address` is undefined. */
   tell(name: string, address: string | undefined): void {
     if (address === undefined) this.#told.delete(name)
     else this.#told.set(name, address)
   }
 
-  /** As a name server: undefined for a name that nobody has. An address is its own. */
+  /** Resolves a name, or returns undefined if it is unknown. An IP address resolves to itself. */
   addressOf(host: string): string | undefined {
     return this.#told.get(host) ?? (isAddress(host) ? host : undefined)
   }
 
-  /** Who has the address now. */
+  /** The host that currently has this address. */
   hostAt(address: string): NetHost | undefined {
     for (const host of this.#hosts.values()) if (host.address === address) return host
     return undefined
@@ -136,7 +135,7 @@ export class SimNetwork {
     return this.#hosts.get(name)
   }
 
-  /** Nothing passes from one host to the other (the way back stays open); what is under way waits. */
+  /** Blocks traffic from one host to the other, but not the reverse. Segments in flight wait. */
   block(from: string, to: string): void {
     this.#blocked.add(`${from}>${to}`)
   }
@@ -146,7 +145,7 @@ export class SimNetwork {
     this.#resumeAll()
   }
 
-  /** Hosts of different groups no longer reach each other; hosts in no group reach all. */
+  /** Blocks all traffic between different groups. Hosts in no group can still reach everyone. */
   partition(groups: readonly (readonly string[])[]): void {
     for (const group of groups) {
       for (const other of groups) {
@@ -156,7 +155,7 @@ export class SimNetwork {
     }
   }
 
-  /** Ends all blocks and slow links, and connections on which somebody waits in vain for an answer over HTTP. */
+  /** Removes all blocks and slow links, and resets HTTP requests that would never get a response. */
   heal(): void {
     for (const reset of this.unanswered) reset()
     this.unanswered.clear()
@@ -173,7 +172,7 @@ export class SimNetwork {
     return this.#blocked.size > 0 && this.#blocked.has(`${from}>${to}`)
   }
 
-  /** Resets connections between two hosts, each with the probability, wherever in a frame they are. */
+  /** Resets each connection between two hosts with the given probability, even in the middle of a frame. */
   reset(a: string, b: string, probability = 1): void {
     for (const connection of this.#connections) {
       const [near, far] = [connection.hostName, connection.peerHostName]
@@ -190,7 +189,7 @@ export class SimNetwork {
     return this.chance.latencyMs(typical) + bytes / quality.bytesPerMs
   }
 
-  /** Zeros. Small pieces share memory: what a segment takes of its own costs more than all the rest of it. */
+  /** Allocates a zeroed buffer. Small ones share a slab, because a separate allocation would dominate a segment's cost. */
   room(bytes: number): Uint8Array {
     if (bytes > SLAB_BYTES / 8) return new Uint8Array(bytes)
     if (this.#slabUsed + bytes > SLAB_BYTES) {
@@ -210,7 +209,7 @@ export class SimNetwork {
     this.#connections.delete(connection)
   }
 
-  /** The process died but its host's kernel lives: it ends the connections and gives the ports back. */
+  /** Called when a process dies. Its host's kernel closes its connections and frees its ports. */
   killProcess(host: NetHost, process: SimProcess): void {
     for (const [port, listening] of host.listeners) {
       if (listening.process === process) host.listeners.delete(port)
@@ -220,14 +219,14 @@ export class SimNetwork {
     }
   }
 
-  /** The process goes on: it is handed what its kernel has taken meanwhile. */
+  /** Called when a process resumes. It receives the bytes that its kernel accepted meanwhile. */
   processReleased(process: SimProcess): void {
     for (const connection of this.#connections) {
       if (connection.process === process) connection.ownerReleased()
     }
   }
 
-  /** The host is gone without a word; who sends to it hears a reset once it is back, nothing before. */
+  /** The host disappears silently. Its peers get no response until it is back, and then a reset. */
   cutPower(host: NetHost): void {
     host.powered = false
     host.listeners.clear()
@@ -305,7 +304,7 @@ export class SimNetworkPort implements Network {
         reject(new NetError('ENOTFOUND', `${where}: no such host`))
         return
       }
-      // Who encrypts has an answer to wait for before the handshake begins.
+      // An encrypted connection needs one more round trip before its handshake.
       let isTaken = options.tls === undefined && options.sharedKey === undefined
       const attempt = (): void => {
         const target = this.#network.hostAt(to)
@@ -381,7 +380,7 @@ export class SimNetworkPort implements Network {
     server.peerCertificate = outcome.client
     client.peerCertificate = outcome.server
     server.hasSharedKey = client.hasSharedKey = outcome.hasSharedKey
-    // The kernel takes the connection; a process that is held finds it later.
+    // The kernel accepts the connection. A paused process sees it when it resumes.
     listening.process.enter(() => listening.onConnection(server))
     this.#after(network.delayMs(target.name, this.#host.name, 0), () => resolve(client))
   }

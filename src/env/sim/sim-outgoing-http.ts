@@ -1,5 +1,4 @@
-// The outgoing HTTP port of a simulated process: requests travel over the same links as everything else, and what answers them is
-// the test's.
+// The outgoing HTTP port of a simulated process. Requests travel over the same links as other traffic, and the test supplies the servers.
 
 import { NetError } from '../network.ts'
 import type { OutgoingAnswer, OutgoingHttp, OutgoingRequest } from '../outgoing-http.ts'
@@ -7,7 +6,7 @@ import { EVENT } from './scheduler.ts'
 import type { NetHost, SimNetwork } from './sim-network.ts'
 import type { SimProcess } from './sim-process.ts'
 
-/** Undefined: it never answers. */
+/** A simulated HTTP server. It returns undefined to never respond. */
 export type AnswerOutgoing = (request: ArrivedRequest) => SimAnswer | undefined
 
 export interface ArrivedRequest extends Omit<OutgoingRequest, 'body'> {
@@ -15,9 +14,9 @@ export interface ArrivedRequest extends Omit<OutgoingRequest, 'body'> {
 }
 
 export interface SimAnswer extends OutgoingAnswer {
-  /** How long the server takes. */
+  /** The server's processing time. */
   readonly afterMs?: number
-  /** The connection ends in the middle of the body. */
+  /** If true, the connection is reset in the middle of the body. */
   readonly isCut?: boolean
 }
 
@@ -54,12 +53,12 @@ export class SimOutgoingHttp implements OutgoingHttp {
       hang()
       return promise
     }
-    // What is on its way arrives, whatever becomes of the process that sent it.
+    // A request in flight arrives even if its sender dies.
     this.#network.scheduler.after(onTheWayMs, EVENT.network, () => {
       if (!there.powered) return hang()
       const answer = there.http.get(port === '' ? (protocol === 'https:' ? 443 : 80) : Number(port))
       const told = keptOf(answer?.({ ...request, body }), request)
-      // What a blocked link holds up is lost here: the caller's patience is shorter than most blocks.
+      // A blocked link drops the response instead of delaying it, because the caller's timeout is shorter than most blocks.
       if (this.#network.isBlocked(hostname, this.#host.name)) return hang()
       const backMs = this.#network.delayMs(hostname, this.#host.name, told?.body.length ?? 0)
       this.#after((told?.afterMs ?? 0) + backMs, () => {

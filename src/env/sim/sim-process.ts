@@ -1,9 +1,9 @@
-// The life of one simulated process: it runs, it is held (SIGSTOP: its host's kernel goes on, it doesn't), it is dead.
+// The state of one simulated process: running, held (SIGSTOP, while its host's kernel keeps running) or dead.
 
 export class SimProcess {
   readonly id: number
   #alive = true
-  /** What reaches it while it is held, in order. */
+  /** The events that arrived while the process was held, in order. Undefined if it is not held. */
   #held: (() => void)[] | undefined
 
   constructor(id: number) {
@@ -18,7 +18,7 @@ export class SimProcess {
     return this.#held !== undefined
   }
 
-  /** Runs what happens to the process now, or once it goes on; never, once it is dead. */
+  /** Runs `run` in the process: now, or when it resumes if it is held, or never if it is dead. */
   enter(run: () => void): void {
     if (!this.#alive) return
     if (this.#held === undefined) run()
@@ -29,7 +29,7 @@ export class SimProcess {
     this.#held ??= []
   }
 
-  /** It goes on; what came meanwhile is for the caller to let in. */
+  /** Resumes the process and returns the deferred events, which the caller must run. */
   release(): (() => void)[] {
     const held = this.#held ?? []
     this.#held = undefined

@@ -1,5 +1,5 @@
-// Encryption in the simulated world: nothing is encrypted, and no signature or name is checked, but the sides get through to each other, or
-// don't, as over the real network. A chain of certificates counts as signed by an authority whose certificate it holds.
+// Simulated TLS handshakes. Nothing is encrypted and no signature or name is verified, but handshakes succeed and fail as they do on
+// the real network. A chain counts as signed by a CA if it contains that CA's certificate.
 
 import { type ConnectOptions, type ListenOptions, NetError, NO_ENCRYPTION, OTHER_KEY } from '../network.ts'
 import { certificatesIn } from '../certificates.ts'
@@ -7,7 +7,7 @@ import { type ConnectTls, type ListenTls, type TlsIdentity } from '../tls.ts'
 
 interface Through {
   readonly kind: 'through'
-  /** As each side sees the other. */
+  /** The server's certificate as the client sees it, and vice versa for `client`. */
   readonly server: Uint8Array | undefined
   readonly client: Uint8Array | undefined
   readonly hasSharedKey: boolean
@@ -15,9 +15,9 @@ interface Through {
 
 export type Handshake =
   | Through
-  /** The client hears it at once; with `both`, the listener too. */
+  /** The client's connect fails immediately. With `refused-by-both`, the listener is notified too. */
   | { readonly kind: 'refused-by-client' | 'refused-by-both'; readonly reason: string; readonly code?: string }
-  /** The client takes the connection for standing, and then it ends. */
+  /** The client's connect succeeds, and then the connection closes. */
   | { readonly kind: 'refused-by-server'; readonly reason: string; readonly code?: string }
 
 const PLAIN: Through = { kind: 'through', server: undefined, client: undefined, hasSharedKey: false }
@@ -65,13 +65,13 @@ function byCertificates(client: ConnectTls | undefined, server: ListenTls | unde
     : { kind: 'refused-by-server', reason: 'nobody known has signed the certificate' }
 }
 
-/** Why it can't be used; undefined: it can. */
+/** Returns why the identity is unusable, or undefined if it is fine. */
 export function identityProblem({ certificates }: TlsIdentity): NetError | undefined {
   const [first] = certificatesIn(certificates)
   return first === undefined ? new NetError('OTHER', 'there is no certificate') : undefined
 }
 
-/** The well-known authorities sign nothing in this world. */
+/** Whether one of `authorities` is in the chain. The well-known public CAs sign nothing in the simulation. */
 function isSigned({ certificates }: TlsIdentity, authorities?: Uint8Array): boolean {
   const known = certificatesIn(authorities ?? new Uint8Array())
   return certificatesIn(certificates).some((one) => known.some((authority) => Buffer.compare(one, authority) === 0))

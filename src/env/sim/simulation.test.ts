@@ -1,4 +1,4 @@
-// The faults of the simulated world: what a kill keeps and a power cut takes, and that a seed decides everything.
+// Tests the simulator's faults: what survives a kill or a power cut, and that the seed determines everything.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -17,7 +17,7 @@ async function create(env: Env, path: string): Promise<DiskFile> {
   return env.disk.open(path, 'create')
 }
 
-/** A file that will survive, with nothing in it. */
+/** Creates an empty file that survives a power cut. */
 async function createDurable(env: Env, path: string): Promise<DiskFile> {
   const file = await create(env, path)
   await env.disk.syncDirectory('/d')
@@ -34,7 +34,7 @@ async function content(env: Env, path: string): Promise<Uint8Array | undefined> 
   return bytes
 }
 
-/** How often each outcome came up over the seeds. */
+/** Counts how often each outcome occurs over the seeds. */
 async function tally(seeds: number, run: (simulation: Simulation) => Promise<string>): Promise<Map<string, number>> {
   const counts = new Map<string, number>()
   for (let seed = 0; seed < seeds; seed++) {
@@ -57,7 +57,7 @@ function classify(bytes: Uint8Array | undefined): string {
   return `${size}, ${[...sectors].sort().join(' and ')}`
 }
 
-test('a kill keeps what was written, a power cut may take any part of it', async () => {
+test('a kill keeps all writes, and a power cut may lose any part of them', async () => {
   const run = (cut: boolean) => async (simulation: Simulation) => {
     const host = simulation.host('a')
     const env = host.boot()
@@ -82,7 +82,7 @@ test('a kill keeps what was written, a power cut may take any part of it', async
   assert.equal(cut.has('no file'), false)
 })
 
-test('what was synced is safe; a later write in the same sector may be lost', async () => {
+test('synced data is safe, but a later write to the same sector may be lost', async () => {
   const counts = await tally(100, async (simulation) => {
     const host = simulation.host('a')
     const file = await simulation.settle(createDurable(host.boot(), '/d/f'))
@@ -114,7 +114,7 @@ test('a sync covers the writes that returned before it, not those after', async 
   assert.ok((counts.get('both') ?? 0) > 0 && (counts.get('first') ?? 0) > 0)
 })
 
-test('a durable write is safe once it returned, torn or lost before, and says nothing of others', async () => {
+test('a durable write is safe once it returns, may be torn or lost before, and does not sync other writes', async () => {
   const halves = (bytes: Uint8Array): string =>
     classify(bytes.subarray(0, DATA.byteLength)) + ' | ' + classify(bytes.subarray(DATA.byteLength))
   const run = (returned: boolean) => async (simulation: Simulation) => {
@@ -138,7 +138,7 @@ test('a durable write is safe once it returned, torn or lost before, and says no
   }
 })
 
-test('what a durable write covers does not come back with an earlier write', async () => {
+test('an earlier write does not reappear over a durable write', async () => {
   await tally(50, async (simulation) => {
     const host = simulation.host('a')
     const file = await simulation.settle(createDurable(host.boot(), '/d/f'))
@@ -151,7 +151,7 @@ test('what a durable write covers does not come back with an earlier write', asy
   })
 })
 
-test('names not synced may be lost, a rename whole or not at all', async () => {
+test('unsynced names may be lost, and a rename is atomic', async () => {
   const counts = await tally(300, async (simulation) => {
     const host = simulation.host('a')
     const env = host.boot()
@@ -193,7 +193,7 @@ test('syncDirectory makes names durable, for its own directory only', async () =
   assert.deepEqual([...counts.keys()].sort(), ['gone', 'there'])
 })
 
-test('an unlink not synced may come back; a truncation too', async () => {
+test('an unsynced unlink or truncation may be undone', async () => {
   const counts = await tally(200, async (simulation) => {
     const host = simulation.host('a')
     const env = host.boot()
@@ -244,7 +244,7 @@ test('a failed sync leaves pages that no later sync writes', async () => {
   assert.ok(counts.size > 1 && [...counts.keys()].some((outcome) => outcome.includes('zeros')))
 })
 
-test('a full disk, a failing read, flipped bits, a stall', async () => {
+test('a disk can fill up, fail a read, flip bits and stall', async () => {
   const simulation = new Simulation(1)
   const host = simulation.host('a')
   const env = host.boot()
@@ -277,7 +277,7 @@ test('a full disk, a failing read, flipped bits, a stall', async () => {
   assert.ok(simulation.nowMs - before >= 50)
 })
 
-test('a dead process: nothing settles, no timer fires, its lock is free, fatal ends it', async () => {
+test('in a dead process no promise settles and no timer fires, its lock is freed, and fatal kills a process', async () => {
   const simulation = new Simulation(3)
   const host = simulation.host('a')
   const env = host.boot()
@@ -301,7 +301,7 @@ test('a dead process: nothing settles, no timer fires, its lock is free, fatal e
   assert.deepEqual(seen, [])
 })
 
-test('what a dead process held is garbage, however far its timers lie ahead', async () => {
+test("a dead process's memory is collected, however far ahead its timers are", async () => {
   const simulation = new Simulation(4)
   const host = simulation.host('a')
   const begin = (): WeakRef<object> => {
@@ -317,7 +317,7 @@ test('what a dead process held is garbage, however far its timers lie ahead', as
   const alive = begin()
   setFlagsFromString('--expose-gc')
   const collect = runInNewContext('gc') as () => void
-  // What a WeakRef was made of stays until the turn ends.
+  // A WeakRef keeps its target alive until the end of the current turn.
   await new Promise((resolve) => void setImmediate(resolve))
   collect()
   assert.deepEqual(
@@ -328,7 +328,7 @@ test('what a dead process held is garbage, however far its timers lie ahead', as
   assert.equal(simulation.events, 3)
 })
 
-test('rejections that nobody handles fail the run', async () => {
+test('unhandled rejections fail the run', async () => {
   const simulation = new Simulation(4)
   const { timers } = simulation.host('a').boot()
   timers.soon(() => void Promise.reject(new Error('lost')))
@@ -384,7 +384,7 @@ test('a partition holds bytes back until it heals, one way or both', async () =>
   assert.deepEqual(heard, ['client got 2', 'server got 3'])
 })
 
-test('a reset drops what is under way and both ends hear of it', async () => {
+test('a reset drops the bytes in flight and notifies both ends', async () => {
   const { simulation, client, heard } = await connect(6)
   client.write([new Uint8Array(200_000)])
   await simulation.run({ until: () => heard.length > 0 })
@@ -394,7 +394,7 @@ test('a reset drops what is under way and both ends hear of it', async () => {
   assert.deepEqual(ends, ['client closed ECONNRESET', 'server closed ECONNRESET'])
 })
 
-test('a killed process ends its connections; one without power says nothing', async () => {
+test('a killed process closes its connections, but a host without power is silent', async () => {
   const codes = new Set<string>()
   for (let seed = 0; seed < 20; seed++) {
     const { simulation, client, heard } = await connect(seed)
@@ -419,7 +419,7 @@ test('a killed process ends its connections; one without power says nothing', as
   assert.deepEqual(heard, ['client closed ECONNRESET'])
 })
 
-test('one seed, one trace; another seed, another', async () => {
+test('the same seed gives the same trace, and another seed a different one', async () => {
   const run = async (seed: number): Promise<string> => {
     const { simulation, client, server } = await connect(seed)
     const host = simulation.host('c')
@@ -438,7 +438,7 @@ test('one seed, one trace; another seed, another', async () => {
   assert.notEqual(await run(1), await run(2))
 })
 
-test('clocks of hosts differ by their skew; time passes only in events', async () => {
+test('host clocks differ by their skew, and time advances only with events', async () => {
   const simulation = new Simulation(8)
   const host = simulation.host('a')
   const env = host.boot()
@@ -450,7 +450,7 @@ test('clocks of hosts differ by their skew; time passes only in events', async (
   assert.equal(env.clock.monotonicMs(), 86_400_000)
 })
 
-test('a process that is held does nothing, while its kernel goes on; then it finds what came meanwhile', async () => {
+test('a paused process does nothing while its kernel continues, and sees the deferred events on resume', async () => {
   const { simulation, client, heard } = await connect(8)
   const host = simulation.host('s')
   const env = simulation.host('p').boot()

@@ -1,4 +1,4 @@
-// A simulated world: virtual time, hosts with disks, and the network between them, all decided by one seed.
+// A deterministic simulation: virtual time, hosts with disks, and the network between them, all driven by one seed.
 
 import { Prng } from './prng.ts'
 import { EVENT, Scheduler, type RunEnd, type SimulationLimits } from './scheduler.ts'
@@ -6,13 +6,13 @@ import { SimHost } from './sim-host.ts'
 import { SimNetwork } from './sim-network.ts'
 
 export interface SimulationOptions {
-  /** Takes the log lines of all hosts. */
+  /** Receives the log lines of all hosts. */
   readonly log?: (line: string) => void
 }
 
 export class Simulation {
   readonly seed: number
-  /** For the test's own choices. */
+  /** The random source for the test's own choices. */
   readonly chance: Prng
   readonly network: SimNetwork
   readonly #root: Prng
@@ -28,7 +28,7 @@ export class Simulation {
     this.#log = options.log
   }
 
-  /** The machine of this name; made on first use. */
+  /** Returns the host with this name, creating it on first use. */
   host(name: string): SimHost {
     let host = this.#hosts.get(name)
     if (host === undefined) {
@@ -43,7 +43,7 @@ export class Simulation {
     return this.#scheduler.nowMs
   }
 
-  /** Events so far. */
+  /** The number of events run so far. */
   get events(): number {
     return this.#scheduler.events
   }
@@ -52,12 +52,12 @@ export class Simulation {
     return this.#scheduler.traceHash
   }
 
-  /** Adds what the test saw to the trace hash. */
+  /** Adds one of the test's observations to the trace hash. */
   trace(text: string): void {
     this.#scheduler.traceText(text)
   }
 
-  /** An event of the test itself; it outlives every process. */
+  /** Schedules an event of the test itself, which no process's death cancels. */
   after(delayMs: number, run: () => void): void {
     this.#scheduler.after(delayMs, EVENT.test, run)
   }

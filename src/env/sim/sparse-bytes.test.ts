@@ -5,7 +5,7 @@ import { SparseBytes } from './sparse-bytes.ts'
 
 const BYTES_MAX = 100_000
 
-test('holds what plain bytes would hold, whatever is written, cut off and copied', () => {
+test('matches a plain byte array under any writes, truncations and copies', () => {
   const chance = new Prng('sparse bytes')
   const sparse = new SparseBytes()
   let plain = Buffer.alloc(0)

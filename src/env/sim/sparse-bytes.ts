@@ -1,13 +1,13 @@
-// Bytes that grow, in pages. A page that was only ever written with zeros takes no memory: journals are filled with zeros ahead, and
-// a simulated cluster has dozens of them.
+// A growable, paged byte array. Pages that were only ever written with zeros take no memory, which matters because journals are
+// preallocated with zeros and a simulated cluster has dozens of them.
 
 const PAGE_BYTES = 16 * 1024
-/** Never written to. As long as the writes that fill a journal. */
+/** Read-only zeros, as large as the writes that preallocate a journal. */
 const ZEROS = new Uint8Array(1024 * 1024)
 
 export class SparseBytes {
   #bytes = 0
-  /** Absent: all zeros. Whatever lies past the end is zero, too. */
+  /** A missing page is all zeros. Invariant: bytes past the end are zero too. */
   #pages: (Uint8Array | undefined)[] = []
 
   get bytes(): number {
@@ -53,7 +53,7 @@ export class SparseBytes {
     return copied
   }
 
-  /** As `copy`, for a caller that does not write to the result: a blank range takes no memory. */
+  /** Like `copy`, but the caller must not modify the result, so a blank range takes no memory. */
   snapshot(start: number, end: number): Uint8Array {
     const isShared = end - start <= ZEROS.length && this.#isBlank(start, end)
     return isShared ? ZEROS.subarray(0, end - start) : this.copy(start, end)

@@ -20,10 +20,10 @@ export interface FakeClockOptions {
 /** Longer than any chain of promises that a step of a test starts. */
 const MICROTASKS = 200
 
-/** It is a `Clock` and `Timers`, and also an env with `clock`, `timers` and `host`. */
+/** Implements `Clock` and `Timers`, and also serves as an env with `clock`, `timers` and `host`. */
 export class FakeClock implements Clock, Timers {
   readonly #microtasks: number
-  /** In the order of their creation, which decides between timers that are due together. */
+  /** The pending timers in creation order, which breaks ties between timers that are due together. */
   readonly #scheduled = new Set<Scheduled>()
   #monotonicMs: number
   #wallOffsetMs: number
@@ -45,7 +45,7 @@ export class FakeClock implements Clock, Timers {
 
   readonly clock: Clock = this
   readonly timers: Timers = this
-  /** Throws a fatal error, so that the test sees it. */
+  /** Its `fatal` throws, so that the test sees the error. */
   readonly host: Host = {
     fatal(message: string, cause?: unknown): never {
       throw new Error(message, { cause })
@@ -82,12 +82,12 @@ export class FakeClock implements Clock, Timers {
     return this.#monotonicMs - startMs
   }
 
-  /** Lets `ms` pass as in a frozen process: the timers that fall due fire late, in the next `advance`. */
+  /** Advances time as in a frozen process: timers that become due fire late, in the next `advance`. */
   stall(ms: number): void {
     this.#monotonicMs += ms
   }
 
-  /** Sets the wall clock alone forward or back. */
+  /** Moves only the wall clock, forward or back. */
   jump(ms: number): void {
     this.#wallOffsetMs += ms
   }

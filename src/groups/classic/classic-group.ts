@@ -32,16 +32,16 @@ export class ClassicGroup implements Group {
   readonly groupId: string
   readonly members: MemberRoster
   generation = 0
-  /** The generation whose assignment is being written, or was: a repeated SyncGroup must not write another. */
+  /** The last generation whose assignment write has started. Keeps a repeated SyncGroup from writing a second one. */
   assignedGeneration = 0
-  /** Null: a simple group, which only commits offsets. */
+  /** Null for a simple group, which only commits offsets. */
   protocolType: string | null = null
   protocolName: string | null = null
-  /** Milliseconds since 1970, when the state was entered; -1 where unknown. */
+  /** When the current state was entered, in Unix milliseconds; -1 if unknown. */
   stateTimestampMs = -1
-  /** Someone joined since the initial delay began (or was extended). */
+  /** True if a member has joined since the initial rebalance delay began or was last extended. */
   newMemberAdded = false
-  /** The rebalance's own timer: of the initial delay, or of those who must rejoin. */
+  /** Ends the join phase, after either the initial rebalance delay or the rebalance timeout. */
   joinTimer: Timer | undefined
   syncTimer: Timer | undefined
   #state: GroupState = 'Empty'
@@ -53,7 +53,7 @@ export class ClassicGroup implements Group {
     this.members = new MemberRoster(groupId)
   }
 
-  /** As its last record says; it continues where it was, but for those who waited. */
+  /** Restores a group from its last record. Only pending requests are lost. */
   static load(groupId: string, metadata: GroupMetadata): ClassicGroup {
     const group = new ClassicGroup(groupId)
     group.generation = metadata.generation
@@ -79,7 +79,7 @@ export class ClassicGroup implements Group {
     return group
   }
 
-  /** What is written for it. `assignments` are those of a generation that is being completed. */
+  /** Builds the group's record. Pass `assignments` for a generation that is being completed. */
   toMetadata(assignments?: ReadonlyMap<string, Uint8Array>): GroupMetadata {
     return {
       protocolType: this.protocolType ?? '',
@@ -142,14 +142,14 @@ export class ClassicGroup implements Group {
   checkCommit(claim: CommitClaim): ErrorCode {
     const { memberId, groupInstanceId, generationIdOrMemberEpoch: generation } = claim
     if (generation < 0 && this.isEmpty) return ErrorCode.NONE
-    // TxnOffsetCommit names no member before version 3, and kafkajs never does.
+    // TxnOffsetCommit has no member id before version 3, and kafkajs never sends one.
     if (generation < 0 && memberId === '' && groupInstanceId === null) {
       return claim.isTransactional ? ErrorCode.NONE : ErrorCode.UNKNOWN_MEMBER_ID
     }
     const error = this.members.check(memberId, groupInstanceId)
     if (error !== ErrorCode.NONE) return error
     if (generation !== this.generation) return ErrorCode.ILLEGAL_GENERATION
-    // A producer can't rejoin, so it has no use for this error.
+    // A producer can't rejoin the group, so it never gets REBALANCE_IN_PROGRESS.
     const mustRejoin = this.is('CompletingRebalance') && !claim.isTransactional
     return mustRejoin ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE
   }
@@ -203,7 +203,7 @@ export class ClassicGroup implements Group {
     this.transitionTo(this.members.size === 0 ? 'Empty' : 'CompletingRebalance', nowMs)
   }
 
-  /** What the leader is told of the members. */
+  /** The member list for the leader's JoinGroup response. */
   joinedMembers(): JoinGroupResponse['members'] {
     return [...this.members.values()].map((member) => ({
       memberId: member.memberId,
@@ -212,7 +212,7 @@ export class ClassicGroup implements Group {
     }))
   }
 
-  /** Whether its offsets of the topic are in use. Where the subscription can't be read, all topics count. */
+  /** Whether the group's offsets for the topic are in use. True for every topic if a subscription can't be decoded. */
   isSubscribedTo(topic: string): boolean {
     if (this.protocolType !== CONSUMER_PROTOCOL_TYPE) return false
     return this.#subscribedTopics?.has(topic) ?? true
@@ -239,7 +239,7 @@ export class ClassicGroup implements Group {
   }
 }
 
-/** Undefined when the bytes are none of the consumer protocol: the client's own affair. */
+/** Returns undefined if the bytes are not a consumer protocol subscription, which is legal: the format is up to the client. */
 function subscribedTopics(metadata: Uint8Array): readonly string[] | undefined {
   try {
     return decodeVersioned(consumerProtocolSubscription, metadata, { newerAs: 'last' }).value.topics

@@ -1,5 +1,5 @@
-// The classic groups of one shard. The log has each generation with its assignment; who is joining, and when a session ends, is known to
-// the coordinator alone and starts again with the next one.
+// The classic groups of one coordinator partition. The log stores each generation with its assignment. Pending joins and session
+// deadlines live only in the coordinator's memory and are reset on failover.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ClassicProtocol, LeaveResult, LeavingMember } from '../group.ts'
@@ -40,7 +40,7 @@ export class ClassicGroups implements ClassicProtocol, GroupWorld {
     this.#memberships = new Memberships(this, this.#rebalancer)
   }
 
-  /** Starts the sessions of a group that was made from its record. A record with members but no leader asks for a rebalance. */
+  /** Starts the session timers of a loaded group. A record with members but no leader triggers a rebalance. */
   resume(group: ClassicGroup): void {
     for (const member of group.members.values()) this.#rebalancer.touch(group, member)
     if (group.members.leader !== null || group.members.size === 0) return
@@ -48,7 +48,7 @@ export class ClassicGroups implements ClassicProtocol, GroupWorld {
     this.#rebalancer.prepare(group, 'the group was converted from the consumer protocol')
   }
 
-  /** An empty group that has no record yet; undefined if the node has too many groups. */
+  /** Creates an empty group that has no record yet. Returns undefined if the node has too many groups. */
   create(groupId: string): ClassicGroup | undefined {
     if (!this.#host.mayAddGroup()) return undefined
     const group = new ClassicGroup(groupId)
@@ -68,7 +68,7 @@ export class ClassicGroups implements ClassicProtocol, GroupWorld {
     const group = known ?? this.create(groupId)
     if (group === undefined) return fail(ErrorCode.POLICY_VIOLATION)
     const response = this.#joins.join(group, request, context)
-    // A refused first join leaves nothing behind.
+    // Drop the group again if its first join was rejected.
     this.released(group)
     return response
   }
@@ -105,7 +105,7 @@ export class ClassicGroups implements ClassicProtocol, GroupWorld {
   /** Forgets a classic group that was created for a request and has neither members, records nor offsets. */
   releaseIfUnused(groupId: string): void {
     const group = this.#group(groupId)
-    // A group that was stable once has its last generation written or on its way.
+    // A group with a nonzero generation already has a record written or in flight.
     if (group === undefined || !group.isExpirable || group.generation !== 0) return
     if (this.#host.stored.all.has(groupId) || this.#host.offsets.hasGroup(groupId)) return
     this.#host.remove(group, ErrorCode.UNKNOWN_MEMBER_ID)

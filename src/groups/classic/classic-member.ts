@@ -25,7 +25,7 @@ export interface MemberOptions {
 
 export class ClassicMember {
   readonly memberId: string
-  /** Not null: a static member (KIP-345). */
+  /** Non-null for a static member (KIP-345). */
   readonly groupInstanceId: string | null
   readonly clientId: string
   readonly clientHost: string
@@ -35,15 +35,15 @@ export class ClassicMember {
   /** In the member's order of preference. */
   protocols: readonly GroupProtocol[]
   assignment: Uint8Array
-  /** Answers the JoinGroup that waits for the next generation. Owned by the roster, which counts them. */
+  /** Completes the JoinGroup that is waiting for the next generation. Set only by `MemberRoster`, which counts pending joins. */
   awaitingJoin: ((response: JoinGroupResponse) => void) | undefined
-  /** Answers the SyncGroup that waits for the leader's assignment. */
+  /** Completes the SyncGroup that is waiting for the leader's assignment. */
   awaitingSync: ((response: SyncGroupResponse) => void) | undefined
-  /** Has not completed a join yet: it is dropped after a fixed time, even while its join waits. */
+  /** True until the member's first join completes. A new member expires after a fixed time, even while its JoinGroup is pending. */
   isNew = false
-  /** When its session ends, on the monotonic clock. */
+  /** The session deadline, on the monotonic clock. */
   expiresAtMs = Infinity
-  /** Fires at `expiryAtMs` or earlier; a heartbeat only moves `expiresAtMs`, and the timer follows when it fires. */
+  /** The session timer, due at `expiryAtMs` or earlier. A heartbeat only moves `expiresAtMs`; the timer re-arms when it fires. */
   expiry: Timer | undefined
   expiryAtMs = Infinity
 
@@ -59,12 +59,12 @@ export class ClassicMember {
     this.assignment = options.assignment ?? NO_BYTES
   }
 
-  /** A member whose request waits here is alive as long as its connection is. */
+  /** True while a JoinGroup or SyncGroup of an established member is pending. The member's session does not expire meanwhile. */
   get waits(): boolean {
     return !this.isNew && (this.awaitingJoin !== undefined || this.awaitingSync !== undefined)
   }
 
-  /** Responds to the waiting SyncGroup. False if there is none. */
+  /** Responds to the pending SyncGroup. Returns false if there is none. */
   answerSync(response: SyncGroupResponse): boolean {
     const answer = this.awaitingSync
     this.awaitingSync = undefined
@@ -76,7 +76,7 @@ export class ClassicMember {
     return this.protocols.find(({ name }) => name === protocolName)?.metadata ?? NO_BYTES
   }
 
-  /** Whether a further JoinGroup says nothing new. */
+  /** Whether the protocols of a repeated JoinGroup equal the member's current ones. */
   matches(protocols: readonly GroupProtocol[]): boolean {
     return (
       protocols.length === this.protocols.length &&
@@ -87,16 +87,16 @@ export class ClassicMember {
     )
   }
 
-  /** The first of the member's protocols that everyone supports. */
+  /** Returns the member's most preferred protocol among those that all members support. */
   vote(candidates: ReadonlySet<string>): string | undefined {
     return this.protocols.find(({ name }) => candidates.has(name))?.name
   }
 }
 
-/** Characters: a string of the protocol has room for 32,767 bytes. */
+/** The longest member id prefix, in characters, chosen so that the id fits a protocol string (32,767 bytes). */
 const PREFIX_MAX = 8_000
 
-/** The prefix and a random UUID, as Kafka has it. */
+/** Returns the prefix followed by a random UUID, as in Kafka. */
 export function newMemberId(prefix: string, random: Pick<Random, 'bytes'>): string {
   const bytes = random.bytes(16)
   bytes[6] = (bytes[6]! & 0x0f) | 0x40

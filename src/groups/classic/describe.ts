@@ -1,4 +1,4 @@
-// Classic groups as DescribeGroups shows them.
+// Builds DescribeGroups responses for classic groups.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ClassicGroup } from './classic-group.ts'
@@ -7,7 +7,7 @@ import type { DescribeGroupsResponse } from '../group-api.ts'
 
 export type GroupDescription = DescribeGroupsResponse['groups'][number]
 
-/** Undefined: there is no such group, or it can't be told; Kafka shows it as dead. */
+/** `group` is undefined if it does not exist (reported as Dead, as in Kafka) or if an error prevented the lookup. */
 export function describeClassicGroup(
   groupId: string,
   group: ClassicGroup | undefined,

@@ -1,5 +1,5 @@
-// JoinGroup: new members, members that come back, static members that replace themselves. Rules after Kafka's
-// GroupMetadataManager (classicGroupJoin…).
+// Handles JoinGroup for new members, rejoining members and restarted static members. Follows Kafka's GroupMetadataManager
+// (classicGroupJoin…).
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ClassicGroup } from './classic-group.ts'
@@ -9,13 +9,13 @@ import { type GroupWorld, joined, type Rebalancer } from './rebalance.ts'
 
 /** KIP-394: a dynamic member first gets its id, then joins with it. */
 export const MEMBER_ID_REQUIRED_SINCE = 4
-/** KIP-814: the leader may be told to keep the assignment. */
+/** KIP-814: from this version, the response can tell the leader to skip the assignment. */
 const SKIP_ASSIGNMENT_SINCE = 9
 
-/** A member's subscription stays in memory and is written with every generation. */
+/** Subscriptions are limited in size because they stay in memory and are written with every generation. */
 const PROTOCOLS_BYTES_MAX = 1024 * 1024
 
-/** A request, with what it says of the member in a form to be kept. */
+/** A JoinGroup request, with the member's settings copied so that they can be retained. */
 interface Join {
   readonly request: JoinGroupRequest
   readonly context: GroupRequestContext
@@ -41,10 +41,10 @@ export class Joins {
       const join: Join = {
         request,
         context,
-        // The request's memory is not ours to keep.
+        // Copy the metadata, because the request buffer must not be retained.
         protocols: request.protocols.map(({ name, metadata }) => ({ name, metadata: metadata.slice() })),
         sessionTimeoutMs,
-        // Version 0 has none.
+        // JoinGroup version 0 has no rebalance timeout.
         rebalanceTimeoutMs: rebalanceTimeoutMs === -1 ? sessionTimeoutMs : rebalanceTimeoutMs,
         answer,
       }
@@ -132,11 +132,11 @@ export class Joins {
       case 'PreparingRebalance':
         return this.#update(group, member, join, 'a member rejoined')
       case 'CompletingRebalance':
-        // The member missed the answer to its join.
+        // The member missed its JoinGroup response, so send it again.
         if (member.matches(join.protocols)) return join.answer(joined(group, memberId))
         return this.#update(group, member, join, 'a member changed its metadata')
       case 'Stable':
-        // A leader that joins again wants to assign anew.
+        // A rejoining leader always triggers a rebalance, because it wants to compute a new assignment.
         if (!group.members.isLeader(memberId) && member.matches(join.protocols)) {
           return join.answer(joined(group, memberId))
         }
@@ -175,14 +175,14 @@ export class Joins {
       !group.differInTopics(old, member)
     if (keepsAssignment) {
       void this.#world.persist(group, group.toMetadata()).then((error) => {
-        // A generation that was formed meanwhile has answered it, and it goes on under its new id.
+        // If a new generation formed during the write, it has already completed this join, and the member keeps its new id.
         if (member.awaitingJoin !== join.answer) return
         if (error === ErrorCode.NONE) {
           group.members.answerJoin(member, this.#keptAssignment(group, join, ids.newId, leaderBefore))
           return
         }
         group.members.answerJoin(member, { ...failedJoin(''), errorCode: error })
-        // Who joined meanwhile may support only what the member says of itself now.
+        // Roll back only in a stable group: members that joined during the write may support only this member's new protocols.
         if (!group.is('Stable')) return
         group.members.update(member, old, undefined)
         const restored = group.members.replaceStatic(ids.groupInstanceId, ids.newId, old)
@@ -195,7 +195,7 @@ export class Joins {
     }
   }
 
-  /** The group goes on without a rebalance: the member must not take itself for a leader that has to assign. */
+  /** The response when no rebalance is needed. It must not make the member act as a leader that has to compute an assignment. */
   #keptAssignment(group: ClassicGroup, { context }: Join, memberId: string, leaderBefore: string): JoinGroupResponse {
     if (context.apiVersion >= SKIP_ASSIGNMENT_SINCE) {
       return { ...joined(group, memberId), skipAssignment: group.members.isLeader(memberId) }

@@ -1,6 +1,6 @@
-// The members of one classic group: who they are, who leads, which protocols they share, and whose JoinGroup waits.
+// The members of one classic group, with their leader, their common protocols and their pending JoinGroup requests.
 //
-// Invariant: the static ids, the count of waiting joins and the counts per protocol always describe the current members.
+// Invariant: the static ids, the count of pending joins and the counts per protocol always describe the current members.
 
 import { assert } from '../../base/assert.ts'
 import type { Timer } from '../../env/env.ts'
@@ -10,13 +10,13 @@ import { ClassicMember, failedJoin, failedSync, type GroupProtocol } from './cla
 
 export class MemberRoster {
   leader: string | null = null
-  /** Members of this generation that have not asked for their assignment yet. */
+  /** Members of this generation that have not sent SyncGroup yet. */
   readonly pendingSyncs = new Set<string>()
   readonly #groupId: string
   readonly #byId = new Map<string, ClassicMember>()
   /** Member ids by group instance id. */
   readonly #staticIds = new Map<string, string>()
-  /** Ids that were given out (KIP-394) and not used in a JoinGroup yet, each with its expiry timer. */
+  /** Member ids that were issued (KIP-394) but not yet used in a JoinGroup, each with its expiry timer. */
   readonly #pendingIds = new Map<string, Timer>()
   /** The number of members that support each protocol. */
   readonly #supporters = new Map<string, number>()
@@ -79,7 +79,7 @@ export class MemberRoster {
     return this.leader === memberId
   }
 
-  /** Of a request that names a member: 0, or why it is not one (KIP-345). */
+  /** Validates a request's member id and instance id. Returns NONE, UNKNOWN_MEMBER_ID or FENCED_INSTANCE_ID (KIP-345). */
   check(memberId: string, groupInstanceId: string | null): ErrorCode {
     if (groupInstanceId !== null) {
       const current = this.#staticIds.get(groupInstanceId)
@@ -142,7 +142,7 @@ export class MemberRoster {
     this.#setAwaitingJoin(member, answer)
   }
 
-  /** A static member came back under a new id: it takes the place of the old one, whose requests are fenced. */
+  /** Replaces a static member that rejoined under a new member id, and fences the pending requests of the old id. */
   replaceStatic(
     groupInstanceId: string,
     oldId: string,
@@ -161,7 +161,7 @@ export class MemberRoster {
     return member
   }
 
-  /** Also of an id that has not joined yet. Those who wait must have been answered. */
+  /** Removes a member or a pending member id. The caller must first complete the member's pending requests. */
   remove(memberId: string): void {
     this.#forgetPending(memberId)
     this.pendingSyncs.delete(memberId)
@@ -187,7 +187,7 @@ export class MemberRoster {
     answer(response)
   }
 
-  /** A leader that did not rejoin hands over to a member that did. False when nobody has. */
+  /** If the leader has not rejoined, elects a member that has. Returns false if no member has rejoined. */
   electJoinedLeader(): boolean {
     const leader = this.leader === null ? undefined : this.#byId.get(this.leader)
     if (leader === undefined) return false
@@ -212,7 +212,7 @@ export class MemberRoster {
 
   #setAwaitingJoin(member: ClassicMember, answer: ClassicMember['awaitingJoin']): void {
     if (member.awaitingJoin !== undefined) {
-      // The member sent a further request; nobody waits for the earlier one, but it must not stay open for ever.
+      // The new JoinGroup supersedes the pending one. The client no longer awaits that response, but it must still be sent.
       this.answerJoin(member, { ...failedJoin(member.memberId), errorCode: ErrorCode.REBALANCE_IN_PROGRESS })
     }
     member.awaitingJoin = answer

@@ -29,7 +29,7 @@ export class Memberships {
       return Promise.resolve({ errorCode, protocolType, protocolName, assignment })
     }
     return new Promise((answer) => {
-      // A repeated request takes the place of the one before, which nobody waits for any more.
+      // A repeated SyncGroup supersedes the pending one, which the client no longer awaits.
       member.answerSync({ ...failedSync(), errorCode: ErrorCode.REBALANCE_IN_PROGRESS })
       member.awaitingSync = answer
       if (group.members.isLeader(memberId) && group.assignedGeneration !== group.generation) {
@@ -63,7 +63,7 @@ export class Memberships {
     const { generation } = group
     group.assignedGeneration = generation
     void this.#world.persist(group, group.toMetadata(assignments)).then((error) => {
-      // While it was written the group may have gone on, or ended on this node.
+      // During the write, the group may have started another rebalance or been unloaded from this node.
       if (group.state !== 'CompletingRebalance' || group.generation !== generation) return
       if (error === ErrorCode.NONE) {
         this.#rebalancer.assign(group, assignments)
@@ -84,7 +84,7 @@ export class Memberships {
     return group.state === 'PreparingRebalance' ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE
   }
 
-  /** KIP-345: several members at once; static ones may be named by their instance id alone. */
+  /** Removes several members at once. Static members may be identified by instance id alone (KIP-345). */
   leave(group: ClassicGroup, leaving: readonly LeavingMember[]): LeftMember[] {
     const left = leaving.map(({ memberId, groupInstanceId }) => ({
       memberId,

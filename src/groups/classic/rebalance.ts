@@ -1,5 +1,5 @@
-// How a classic group comes from one generation to the next: it waits until its members have joined (or are dropped), forms
-// the generation, and waits for their syncs. Also the members' sessions. Rules after Kafka's GroupMetadataManager.
+// The rebalance of a classic group: wait until all members have joined or been removed, form the next generation, then wait for their
+// SyncGroup requests. Also manages session timeouts. Follows Kafka's GroupMetadataManager.
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { Clock, Logger, Timers } from '../../env/env.ts'
@@ -9,21 +9,21 @@ import { type ClassicMember, failedJoin, failedSync, NO_BYTES } from './classic-
 import type { JoinGroupResponse } from '../group-api.ts'
 import type { GroupMetadata } from '../group-records.ts'
 
-/** What a group's logic needs of the shard that it lives in. */
+/** The services that classic group logic needs from its coordinator partition. */
 export interface GroupWorld {
   readonly clock: Clock
   readonly timers: Timers
   readonly log: Logger
   readonly configs: () => BrokerConfigs
-  /** Writes the group's record. Resolves with 0 once it is committed, otherwise with what members are to be told. */
+  /** Writes the group's record. Resolves with NONE once it is committed, otherwise with the error to return to members. */
   persist(group: ClassicGroup, metadata: GroupMetadata): Promise<ErrorCode>
   /** A fresh id that begins with the prefix. */
   newMemberId(prefix: string): string
-  /** An id that was given out is gone: a group that was only made for it need not be kept. */
+  /** Called after a member or pending member id is removed, so that a group created only for it can be dropped. */
   released(group: ClassicGroup): void
 }
 
-/** How long a join that has not been completed may wait, in Kafka too. */
+/** The timeout for a new member's first join, as in Kafka. */
 const NEW_MEMBER_JOIN_TIMEOUT_MS = 5 * 60 * 1000
 
 export class Rebalancer {
@@ -33,13 +33,13 @@ export class Rebalancer {
     this.#world = world
   }
 
-  /** Something changed that the current generation does not reflect. */
+  /** Handles a membership or metadata change: starts a rebalance, or completes the running one if all members have joined. */
   rebalanceOrComplete(group: ClassicGroup, reason: string): void {
     if (group.canRebalance) this.prepare(group, reason)
     else this.completeIfJoined(group)
   }
 
-  /** Asks everyone to join again. The first rebalance of a group waits a while for further members. */
+  /** Starts a rebalance, in which all members must rejoin. An empty group first waits out the initial rebalance delay. */
   prepare(group: ClassicGroup, reason: string): void {
     if (group.state === 'CompletingRebalance') {
       this.resetAssignment(group, ErrorCode.REBALANCE_IN_PROGRESS)
@@ -59,13 +59,13 @@ export class Rebalancer {
     }
   }
 
-  /** After a change of the members while they join. The initial delay is never cut short. */
+  /** Ends the join phase if all members have joined, except during the initial rebalance delay. */
   completeIfJoined(group: ClassicGroup): void {
     if (group.state !== 'PreparingRebalance' || group.previousState === 'Empty') return
     if (group.members.haveAllJoined) this.complete(group)
   }
 
-  /** The join phase ends: those who did not join are dropped, the others get their generation. */
+  /** Ends the join phase: removes members that did not rejoin and sends the new generation to the others. */
   complete(group: ClassicGroup): void {
     group.joinTimer?.cancel()
     group.joinTimer = undefined
@@ -88,7 +88,7 @@ export class Rebalancer {
   #writeEmpty(group: ClassicGroup): void {
     void this.#world.persist(group, group.toMetadata()).then((error) => {
       if (error === ErrorCode.NONE || group.is('Dead')) return
-      // Nobody waits for it. The last written generation would be loaded, whose members would expire.
+      // No request depends on this write. After a failover the previous generation is loaded, and its members expire.
       this.#world.log.warn('the state of a consumer group that became empty could not be persisted', {
         group: group.groupId,
         error,
@@ -108,7 +108,7 @@ export class Rebalancer {
     group.syncTimer = this.#world.timers.after(timeoutMs, () => this.#expireSyncs(group, generation))
   }
 
-  /** Members that joined but never asked for their assignment are dropped. */
+  /** Removes members that joined but did not send SyncGroup in time. */
   #expireSyncs(group: ClassicGroup, generation: number): void {
     group.syncTimer = undefined
     if (group.generation !== generation) return
@@ -120,13 +120,13 @@ export class Rebalancer {
     this.prepare(group, 'members did not sync in time')
   }
 
-  /** The member asked for its assignment. */
+  /** Records that the member has sent SyncGroup. */
   synced(group: ClassicGroup, memberId: string): void {
     group.members.pendingSyncs.delete(memberId)
     if (group.members.pendingSyncs.size === 0) this.#stopSyncTimer(group)
   }
 
-  /** Everyone in the group gets the assignment that was committed, and the group is stable. */
+  /** Makes the group stable and gives each member its committed assignment. */
   assign(group: ClassicGroup, assignments: ReadonlyMap<string, Uint8Array>): void {
     group.transitionTo('Stable', this.#world.clock.nowMs())
     for (const member of group.members.values()) {
@@ -149,12 +149,12 @@ export class Rebalancer {
     if (member.answerSync(response)) this.touch(group, member)
   }
 
-  /** The member showed that it is alive: its session starts anew. */
+  /** Restarts the member's session timeout. */
   touch(group: ClassicGroup, member: ClassicMember): void {
     this.#expireAfter(group, member, member.sessionTimeoutMs)
   }
 
-  /** A member that waits for its first generation. */
+  /** Starts the join timeout of a member that is waiting for its first generation. */
   touchNew(group: ClassicGroup, member: ClassicMember): void {
     this.#expireAfter(group, member, NEW_MEMBER_JOIN_TIMEOUT_MS)
   }
@@ -179,7 +179,7 @@ export class Rebalancer {
       this.#setExpiry(group, member)
       return
     }
-    // Its request waits here; the answer starts a new session.
+    // A member with a pending request does not expire. The response restarts its session.
     if (member.waits) return
     this.#world.log.info('group member expired', { event: 'group', group: group.groupId, member: member.memberId })
     this.removeMember(group, member, 'a member expired')
@@ -191,7 +191,7 @@ export class Rebalancer {
     else this.#completeWithoutDelay(group)
   }
 
-  /** An id was given out and not used in time, or given back. */
+  /** Removes a member id that was issued but never used to join. */
   removePending(group: ClassicGroup, memberId: string): void {
     group.members.remove(memberId)
     this.#completeWithoutDelay(group)
@@ -202,7 +202,7 @@ export class Rebalancer {
     if (group.state === 'PreparingRebalance' && group.members.haveAllJoined) this.complete(group)
   }
 
-  /** Takes a member out. Whoever waits in its name is told that it is unknown. */
+  /** Removes a member and fails its pending requests with UNKNOWN_MEMBER_ID. */
   dismiss(group: ClassicGroup, member: ClassicMember): void {
     const errorCode = ErrorCode.UNKNOWN_MEMBER_ID
     group.members.answerJoin(member, { ...failedJoin(''), errorCode })
@@ -237,7 +237,7 @@ export class Rebalancer {
   }
 }
 
-/** The answer to a join in the current generation; its leader learns of all members. */
+/** Builds the JoinGroup response for the current generation. Only the leader gets the member list. */
 export function joined(group: ClassicGroup, memberId: string): JoinGroupResponse {
   return {
     errorCode: ErrorCode.NONE,
@@ -250,7 +250,7 @@ export function joined(group: ClassicGroup, memberId: string): JoinGroupResponse
   }
 }
 
-/** Clients choose timeouts; timers have bounds. */
+/** Clamps a client-supplied timeout to the range that timers support. */
 function clampMs(ms: number): number {
   return Math.max(0, Math.min(2 ** 31 - 1, ms))
 }

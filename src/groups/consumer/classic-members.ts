@@ -66,7 +66,7 @@ export class ClassicMembers implements ClassicProtocol {
     return result instanceof GroupError ? result.errorCode : result
   }
 
-  /** Admin tools remove members of either protocol in this way, static ones by their instance id alone. */
+  /** Admin tools also use LeaveGroup to remove members of either protocol, identifying static members by instance id alone. */
   async leave(groupId: string, leaving: readonly LeavingMember[]): Promise<LeaveResult> {
     const group = this.#group
     const result = await group.host.write(groupId, (batch) => {
@@ -83,7 +83,10 @@ export class ClassicMembers implements ClassicProtocol {
     return result instanceof GroupError ? { errorCode: result.errorCode, members: [] } : result
   }
 
-  /** The group becomes a classic one. Its first generation follows the tombstones in the log, so the join need not wait for them. */
+  /**
+   * Converts the empty group to a classic group and joins it. The join need not wait for the tombstones, because its generation
+   * follows them in the log.
+   */
   async #joinEmpty(request: JoinGroupRequest, context: GroupRequestContext): Promise<JoinGroupResponse> {
     const { host, groupId } = this.#group
     const classic = new ClassicGroup(groupId)
@@ -210,7 +213,7 @@ function classicMember(
   { rackId, topics }: ClassicSubscription,
   { clientId, clientHost }: GroupRequestContext,
 ): ConsumerMember {
-  // The request's memory is not ours to keep.
+  // Copy the metadata, because the request buffer must not be retained.
   const supportedProtocols = protocols.map(({ name, metadata }) => ({ name, metadata: new Uint8Array(metadata) }))
   return {
     ...NEW_MEMBER,
@@ -219,7 +222,7 @@ function classicMember(
     instanceId: groupInstanceId,
     rackId: rackId || null,
     subscribedTopicNames: sortedTopicNames(topics),
-    // Version 0 has none.
+    // JoinGroup version 0 has no rebalance timeout.
     rebalanceTimeoutMs: rebalanceTimeoutMs < 0 ? sessionTimeoutMs : rebalanceTimeoutMs,
     classicMemberMetadata: { sessionTimeoutMs, supportedProtocols },
   }

@@ -34,7 +34,7 @@ export function withTopicIds(topics: ClassicSubscription['ownedPartitions'], met
     .map(({ topic, partitions }) => ({ topicId: metadata.topicId(topic), partitions }))
 }
 
-/** In the version of the member's subscription, which the member can read. */
+/** Encodes the assignment in the version of the member's subscription, so that the member can decode it. */
 export function encodeClassicAssignment(
   assignment: Assignment,
   subscription: Uint8Array,

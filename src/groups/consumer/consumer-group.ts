@@ -27,7 +27,7 @@ import {
   ReconciliationState,
 } from './records.ts'
 
-/** The version of OffsetCommit from which its generation may be a member epoch. */
+/** The first OffsetCommit version whose generation field may hold a member epoch. */
 const MEMBER_EPOCH_SINCE = 9
 
 export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignment> {
@@ -36,9 +36,12 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
   readonly classicProtocol: ClassicProtocol = new ClassicMembers(this)
   readonly pacing: HeartbeatPacing
   readonly patterns: PatternSubscriptions
-  /** For a revocation; for a classic member, for its JoinGroup or SyncGroup. */
+  /** Rebalance timeouts: for revoking partitions or, for a classic member, for sending JoinGroup or SyncGroup. */
   readonly rebalanceTimers: MemberTimers
-  /** Members that an earlier coordinator may have given a higher epoch than it wrote (decision 0039), until their first heartbeat. */
+  /**
+   * Members that have not sent a heartbeat since the failover. The previous coordinator may have raised their epoch without
+   * persisting it (decision 0039).
+   */
   readonly inheritedMembers = new Set<string>()
   /** Member ids by topic id and partition. */
   readonly #owners = new Map<string, Map<number, string>>()
@@ -84,7 +87,7 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
     return this.host.metadata.groupConfigs(this.groupId)
   }
 
-  /** The one that most members choose; among equals, the first in `group.consumer.assignors`. */
+  /** The assignor that most members request. Ties go to the first in `group.consumer.assignors`. */
   get assignorName(): string {
     const votes = (name: string): number => this.#assignorVotes.get(name) ?? 0
     const names = this.host.configs()['group.consumer.assignors']
@@ -104,14 +107,14 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
     return instanceId === null ? undefined : this.#staticMembers.get(instanceId)
   }
 
-  /** Of a request that names a member: 0, or why it is not one (KIP-345). */
+  /** Validates a request's member id and instance id. Returns NONE, UNKNOWN_MEMBER_ID or FENCED_INSTANCE_ID (KIP-345). */
   checkMember(memberId: string, instanceId: string | null): ErrorCode {
     const known = instanceId === null ? memberId : this.staticMember(instanceId)
     if (known === undefined || !this.members.has(known)) return ErrorCode.UNKNOWN_MEMBER_ID
     return known === memberId ? ErrorCode.NONE : ErrorCode.FENCED_INSTANCE_ID
   }
 
-  /** Whether a member, or a static member's successor, finds no room. */
+  /** Whether the group is too full to admit the member. Existing members and returning static members are always admitted. */
   isFullFor(memberId: string, instanceId: string | null): boolean {
     if (this.members.has(memberId) || this.staticMember(instanceId) !== undefined) return false
     return this.memberCount >= this.host.configs()['group.consumer.max.size']
@@ -125,7 +128,7 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
     return this.#owners.get(topicId)?.get(partition)
   }
 
-  /** The owners of those partitions of the member's target that it can't have yet. */
+  /** Yields the other members that still own partitions of this member's target assignment. */
   *awaitedOwners(memberId: string): Generator<string, void, void> {
     for (const { topicId, partitions } of this.target(memberId)) {
       for (const partition of partitions) {
@@ -135,13 +138,13 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
     }
   }
 
-  /** By name and by pattern; a topic may occur twice. */
+  /** The topics that the member subscribes to, by name or by regex. A topic may appear twice. */
   topicsOf({ subscribedTopicNames, subscribedTopicRegex }: ConsumerMember): readonly string[] {
     const matched = this.table.get(CONSUMER_RECORDS.pattern, subscribedTopicRegex ?? '')?.topics
     return matched === undefined ? subscribedTopicNames : [...subscribedTopicNames, ...matched]
   }
 
-  /** Equal for equal subscriptions. */
+  /** Returns a key that is the same for members with identical subscriptions. */
   subscriptionKey(member: ConsumerMember): string {
     const key =
       this.#subscriptionKeys.get(member) ??
@@ -168,7 +171,8 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
       return ErrorCode.UNSUPPORTED_VERSION
     }
     const current = this.current(memberId)
-    // A classic member that was removed can join again under its id, and has the current epoch before it learns what it lost.
+    // Classic members need the ownership check too: a removed one can rejoin under its id and get the current epoch before it learns
+    // which partitions it lost.
     if (epoch === current.memberEpoch && !isClassic) return ErrorCode.NONE
     const stale = staleEpochError(member)
     if (epoch > current.memberEpoch && !this.isUnwrittenEpoch(memberId, epoch)) return stale
@@ -195,8 +199,8 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
   }
 
   /**
-   * Not before the last target assignment, which is when the group became empty or dropped the topic, or later. Counting from the commit
-   * alone would expire the offset of an idle partition during a short restart.
+   * Offset retention starts no earlier than the last target assignment, which is at or after the time the group became empty or
+   * dropped the topic. Counting from the commit alone would expire an idle partition's offset during a short restart.
    */
   unusedSinceMs({ topic, entry }: CommittedEntry): number | undefined {
     const isChanging = this.state === 'Assigning' || this.patterns.hasUnresolved
@@ -225,7 +229,7 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
     })
   }
 
-  /** When the last member of the consumer protocol goes, the classic members get a classic group again. */
+  /** Downgrades to a classic group if only classic members remain. */
   override removeMembers(batch: GroupBatch, memberIds: Iterable<string>): void {
     for (const memberId of memberIds) this.deleteMember(batch, memberId)
     this.patterns.deleteUnused(batch)

@@ -1,4 +1,4 @@
-// Consumer groups as ConsumerGroupDescribe shows them.
+// Builds ConsumerGroupDescribe responses.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseInputOf } from '../../protocol/message.ts'
@@ -11,10 +11,10 @@ import { epochedPartitionsOf, groupedByTopic } from './reconcile.ts'
 
 export type ConsumerGroupDescription = ResponseInputOf<typeof consumerGroupDescribe>['groups'][number]
 
-/** KIP-1099. */
+/** The MemberType values of KIP-1099. */
 const MEMBER_TYPE = { classic: 0, consumer: 1 }
 
-/** GROUP_ID_NOT_FOUND for a group of another type, on which admin clients try DescribeGroups. */
+/** Returns GROUP_ID_NOT_FOUND for a group of another type, which makes admin clients fall back to DescribeGroups. */
 export async function describeConsumerGroup(host: GroupHost, groupId: string): Promise<ConsumerGroupDescription> {
   const result = await host.read(groupId, (group) => {
     if (group instanceof ConsumerGroup) return descriptionOf(group)

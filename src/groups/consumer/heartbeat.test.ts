@@ -53,7 +53,7 @@ test('heartbeats decide against pending writes, and are answered after the commi
   assert.deepEqual([a.partitions, b.partitions], [ALL, ''])
 })
 
-test('a batch that the log refuses leaves nothing behind', async () => {
+test('a batch that the log rejects is rolled back completely', async () => {
   const { rig, a, b } = await pair()
   const before = await rig.described()
   rig.log.refuseWith = 'storage-full'
@@ -68,7 +68,7 @@ test('a batch that the log refuses leaves nothing behind', async () => {
   assert.equal((await rig.described()).groupState, 'Empty')
 })
 
-test('a new coordinator restarts the timers of sessions and of revocations', async () => {
+test('a new coordinator restarts the session and revocation timers', async () => {
   const rig = await ConsumerRig.open()
   const [a, b] = [rig.member('a'), rig.member('b')]
   await a.beat()
@@ -100,7 +100,7 @@ test('the previous epoch is accepted after a lost response, and no other', async
   assert.deepEqual([await a.beat(), a.partitions], ['NONE', ALL])
 })
 
-test('a member whose partitions stay costs no write, and keeps its epoch over a failover', async () => {
+test('an unchanged assignment costs no write, and the member keeps its epoch across a failover', async () => {
   const { rig, a, b } = await pair()
   await rig.member('c', { subscribedTopicNames: ['u'] }).beat()
   const [end, written] = [rig.log.logEnd.offset, a.epoch]
@@ -113,7 +113,7 @@ test('a member whose partitions stay costs no write, and keeps its epoch over a 
   assert.deepEqual([a.partitions, (await rig.described()).groupState], ['t0 t1', 'Stable'])
 })
 
-test('an older epoch commits only partitions that the member has owned since (KIP-1251)', async () => {
+test('a commit with an older epoch is accepted only for partitions owned since that epoch (KIP-1251)', async () => {
   const { rig, a, b } = await pair()
   const old = a.epoch
   await b.beat({ memberEpoch: -1 })
@@ -147,7 +147,7 @@ test('a restore commits offsets although the group has members', async () => {
   assert.equal(await rig.fetchOne(), 9)
 })
 
-test('offsets are kept for the retention after the group became empty, however old they are', async () => {
+test('offset retention starts when the group becomes empty, however old the offsets are', async () => {
   const rig = await ConsumerRig.open({
     configs: { 'offsets.retention.minutes': '1', 'offsets.retention.check.interval.ms': '10000' },
   })
@@ -273,7 +273,7 @@ test('patterns match whole names that the member may describe, and follow topics
   assert.deepEqual(await matching, [], 'a backtracking engine would never finish')
 })
 
-test('invalid heartbeats are refused, and create no group', async () => {
+test('invalid heartbeats are rejected and create no group', async () => {
   const rig = await ConsumerRig.open({ configs: { 'chronik.groups.max': '1' } })
   const a = rig.member('a')
   for (const input of [
@@ -347,7 +347,7 @@ test('a target that was computed from stale metadata is computed again', async (
   assert.equal(a.partitions, ALL)
 })
 
-test('a member that keeps changing its pattern does not pile up resolutions', async (t) => {
+test('a member that keeps changing its regex does not queue up unbounded regex resolutions', async (t) => {
   const rig = await ConsumerRig.open()
   const held = Promise.withResolvers<string[]>()
   const matching = t.mock.method(rig.matcher, 'matching', () => held.promise)

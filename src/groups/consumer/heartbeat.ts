@@ -33,9 +33,9 @@ export type ConsumerHeartbeatResponse = ResponseInputOf<typeof consumerGroupHear
 export type ConsumerHeartbeatContext = GroupRequestContext & PatternAccess
 
 const { UNREVOKED_PARTITIONS, UNRELEASED_PARTITIONS } = ReconciliationState
-/** For so long after it joined or resubscribed, a member without partitions counts as new. */
+/** A member without partitions counts as new for this long after it joins or changes its subscription. */
 const NEWCOMER_MS = 2_000
-/** In a larger group, some member's regular heartbeat comes soon enough to compute a target that is due. */
+/** Above this group size, regular heartbeats are frequent enough to compute a due target assignment without shorter intervals. */
 const SMALL_GROUP_MEMBERS = 20
 
 export async function consumerHeartbeat(
@@ -80,7 +80,7 @@ function decide(
     return admit(group, batch, join) ?? advance(group, batch, join, context)
   }
   const { group } = batch
-  // The member was fenced while the group was converted back; this error makes it rejoin, whereas GROUP_ID_NOT_FOUND is fatal.
+  // The member was fenced during a downgrade to classic. UNKNOWN_MEMBER_ID makes it rejoin, whereas GROUP_ID_NOT_FOUND is fatal.
   if (group?.type === 'classic' && memberEpoch > JOIN_EPOCH) return memberError()
   if (!(group instanceof ConsumerGroup)) {
     return new GroupError(ErrorCode.GROUP_ID_NOT_FOUND, 'There is no consumer group with this id.')
@@ -109,9 +109,9 @@ function admit(
     return new GroupError(ErrorCode.GROUP_MAX_SIZE_REACHED, message)
   }
   const oldId = group.staticMember(instanceId)
-  // The same id: the member rejoins, or repeats a join whose response was lost.
+  // With the same id, the member is rejoining or retrying a join whose response was lost.
   if (oldId === undefined || oldId === memberId) return undefined
-  // A classic static member never says that it leaves.
+  // A classic static member never sends a leave request, so it can be replaced at any time.
   const isClassic = group.members.get(oldId)?.classicMemberMetadata !== null
   if (!isClassic && group.current(oldId).memberEpoch !== STATIC_LEAVE_EPOCH) {
     const message = 'Another member has this instance id, until it leaves or its session times out.'
@@ -152,7 +152,7 @@ function leave(
     group.removeMembers(batch, [memberId])
   } else {
     const current = group.current(memberId)
-    // Its successor has owned them for as long as it exists, whatever epoch it starts with.
+    // Reset the assignment epochs to 0, so that the replacement member counts as their owner whatever epoch it starts with.
     const kept = epochedPartitionsOf(current.assignedPartitions, 0).map((one) => ({ ...one, epoch: 0 }))
     batch.put(group.table, CONSUMER_RECORDS.current, memberId, {
       ...current,
@@ -176,7 +176,7 @@ function advance(
   context: ConsumerHeartbeatContext,
 ): ConsumerHeartbeatResponse {
   const { memberId, memberEpoch: knownEpoch, topicPartitions: owned } = request
-  // A join states the whole member, so nothing is inherited from a static predecessor or an earlier membership.
+  // A join carries all member fields, so nothing is inherited from a static predecessor or an earlier membership.
   const known = knownEpoch === JOIN_EPOCH ? NEW_MEMBER : group.members.get(memberId)!
   const member = updatedMember(known, request, context)
   const isResubscribed = updateMember(group, batch, memberId, member)
@@ -194,7 +194,7 @@ function advance(
       awaitsTarget ? Math.max(WAITING_INTERVAL_MS, targetInMs ?? Infinity) : Infinity,
     ),
   )
-  // librdkafka waits only one heartbeat interval for a response, and does not ask again for what it missed.
+  // Resend the assignment until it is confirmed: librdkafka times out after one heartbeat interval and does not request it again.
   const isUnconfirmed =
     (isChanged || group.pacing.isUnconfirmed(memberId)) &&
     (owned === null || !isSameAssignment(owned, assignedPartitions))
@@ -222,7 +222,7 @@ function advance(
   }
 }
 
-/** A null field of the request leaves the member's as it is. */
+/** Applies the request to the member. A null field leaves the member's value unchanged. */
 function updatedMember(
   member: ConsumerMember,
   request: ConsumerHeartbeatRequest,
@@ -242,7 +242,7 @@ function updatedMember(
   }
 }
 
-/** See `pacing.ts`. */
+/** Returns the member's next heartbeat interval. See `pacing.ts`. */
 function intervalMsOf(group: ConsumerGroup, memberId: string, sinceChangeMs: number): number {
   const pattern = group.members.get(memberId)?.subscribedTopicRegex ?? null
   const firstMs = group.patterns.isUnresolved(pattern) ? WAITING_INTERVAL_MS : SETTLING_INTERVAL_MS
@@ -257,7 +257,10 @@ function intervalMsOf(group: ConsumerGroup, memberId: string, sinceChangeMs: num
   return Math.min(intervalMs, group.configs['consumer.heartbeat.interval.ms'])
 }
 
-/** An owner releases a partition soon after the heartbeat that tells it to. The later it is, the longer it will probably take. */
+/**
+ * Estimates the time until `owner` releases a partition. That is soon after its next heartbeat; if it is already late, it will
+ * probably take longer still.
+ */
 function expectedReleaseMs(group: ConsumerGroup, owner: string): number | undefined {
   const dueInMs = group.pacing.dueInMs(owner)
   if (dueInMs === undefined) return undefined

@@ -1,5 +1,5 @@
-// The steps that a member's request takes through its consumer group, whichever protocol the member speaks: its record is updated, and its
-// assignment is reconciled with the target.
+// Member updates shared by the classic and consumer protocols: updating the member's record, and reconciling its assignment with the
+// target.
 
 import type { GroupBatch } from '../group-batch.ts'
 import { type Assignment, isSameAssignment } from '../heartbeat/assignment.ts'
@@ -7,7 +7,7 @@ import type { ConsumerGroup } from './consumer-group.ts'
 import { reconcile } from './reconcile.ts'
 import { CONSUMER_RECORDS, type ConsumerMember, JOIN_EPOCH, ReconciliationState } from './records.ts'
 
-/** A static member is back: it takes over its predecessor's partitions, without a rebalance (KIP-345). */
+/** Lets a restarted static member take over its predecessor's partitions without a rebalance (KIP-345). */
 export function replaceStaticMember(
   group: ConsumerGroup,
   batch: GroupBatch,
@@ -25,7 +25,7 @@ export function replaceStaticMember(
   batch.put(group.table, CONSUMER_RECORDS.current, newId, current)
 }
 
-/** Adds or updates the member, and raises the group epoch if the target depends on the change. True if its subscription changed. */
+/** Adds or updates the member, and bumps the group epoch if that affects the target. Returns true if its subscription changed. */
 export function updateMember(
   group: ConsumerGroup,
   batch: GroupBatch,
@@ -44,14 +44,14 @@ export function updateMember(
 
 export interface MemberReport {
   readonly memberId: string
-  /** The epoch that the member knows. It stays valid until the next change, in case the response is lost. */
+  /** The epoch in the member's request. It stays valid until the next change, in case the response is lost. */
   readonly knownEpoch: number
-  /** Null: the same as before. */
+  /** The partitions that the member reports as owned. Null means unchanged. */
   readonly owned: Assignment | null
   readonly isResubscribed: boolean
 }
 
-/** True if the partitions that the member may read have changed. */
+/** Moves the member towards its target assignment. Returns true if its assigned partitions changed. */
 export function reconcileMember(
   group: ConsumerGroup,
   batch: GroupBatch,
@@ -73,7 +73,7 @@ export function reconcileMember(
   const value = { ...next, previousMemberEpoch: knownEpoch }
   const isChanged = !isSameAssignment(before.assignedPartitions, next.assignedPartitions)
   const isOnlyEpoch = !isChanged && before.state === STABLE && next.state === STABLE
-  // Most members of a large group are untouched by a rebalance, and cost it no write (decision 0039).
+  // An epoch-only change is not persisted, so a rebalance costs no write for most members of a large group (decision 0039).
   if (isOnlyEpoch && before.memberEpoch > JOIN_EPOCH && member.classicMemberMetadata === null) {
     batch.putInMemory(group.table, CONSUMER_RECORDS.current, memberId, value)
   } else {
@@ -82,13 +82,16 @@ export function reconcileMember(
   return isChanged
 }
 
-/** A target that is up to date has only subscribed topics. */
+/**
+ * Returns a subscription predicate for topic ids. It accepts everything if the target is current, since that has only subscribed
+ * topics.
+ */
 function subscriptionTest(group: ConsumerGroup, member: ConsumerMember): (topicId: string) => boolean {
   if (group.assignmentEpoch >= group.epoch) return () => true
   const names = new Set(group.topicsOf(member))
   return (topicId) => {
     const name = group.host.metadata.topicName(topicId)
-    // This node may not know the topic yet; the partitions of a deleted one go with the next target.
+    // Keep unknown topics, which may be new to this node. The next target assignment drops those that were deleted.
     return name === undefined || names.has(name)
   }
 }
@@ -101,7 +104,7 @@ function isSameSubscription(a: ConsumerMember, b: ConsumerMember): boolean {
   )
 }
 
-/** A classic member's protocols hold the partitions that it owns, so each of its joins counts as a change. */
+/** A classic member's protocol metadata includes its owned partitions, so every join counts as a change. */
 function isSameMember(a: ConsumerMember, b: ConsumerMember): boolean {
   return (
     a.instanceId === b.instanceId &&

@@ -16,7 +16,7 @@ function owning(...partitions: number[]) {
   return { protocols: [{ name: 'cooperative-sticky', metadata }] }
 }
 
-/** A classic group of one member, which is assigned `assigned` and said that it owns `owned`. */
+/** Creates a classic group with one member, which is assigned `assigned` and reports that it owns `owned`. */
 async function classicGroup({
   assigned = [0, 1, 2, 3],
   owned = [] as number[],
@@ -66,7 +66,7 @@ test('a classic group is converted and converted back while its member keeps rea
   assert.equal(await a.beat(), 'UNKNOWN_MEMBER_ID')
 })
 
-test('what a cooperative member is still revoking goes to nobody else', async () => {
+test('partitions that a cooperative member is still revoking are not assigned to anyone else', async () => {
   const { rig, rejoin } = await classicGroup({ assigned: [0, 1], owned: [0, 1, 2, 3] })
   const a = rig.member('a')
   await rig.converge(a)

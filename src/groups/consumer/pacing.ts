@@ -1,6 +1,6 @@
-// When each member of a consumer group sends its next heartbeat. A member learns of a change only from a heartbeat's response, so one that
-// waits for something, or whose assignment has just changed, gets a shorter heartbeat interval than the group's. The interval
-// doubles with each heartbeat, so a change costs a handful of extra requests, and only of the members that it concerns.
+// Adaptive heartbeat intervals for consumer groups. A member learns of changes only from heartbeat responses, so it gets a shorter
+// interval than the group's while it waits for something, or just after its assignment changed. The interval doubles with each
+// heartbeat, so a change costs only a few extra requests, and only from the affected members.
 
 import type { Clock } from '../../env/env.ts'
 
@@ -13,7 +13,7 @@ const OVERDUE_MS = 1_000
 
 export class HeartbeatPacing {
   readonly #clock: Clock
-  /** Both on the monotonic clock. */
+  /** When each member last changed and when its next heartbeat is due, both on the monotonic clock. */
   readonly #changedAtMs = new Map<string, number>()
   readonly #dueAtMs = new Map<string, number>()
   readonly #unconfirmed = new Set<string>()
@@ -22,7 +22,7 @@ export class HeartbeatPacing {
     this.#clock = clock
   }
 
-  /** The member joined, or its subscription or assignment changed. */
+  /** Records that the member joined, or that its subscription or assignment changed. */
   changed(memberId: string): void {
     this.#changedAtMs.set(memberId, this.#clock.monotonicMs())
   }
@@ -45,13 +45,13 @@ export class HeartbeatPacing {
     else this.#unconfirmed.delete(memberId)
   }
 
-  /** Negative if the heartbeat is late; undefined if this coordinator has not heard from the member. */
+  /** Time until the member's next heartbeat. Negative if it is late; undefined if this coordinator has not heard from the member. */
   dueInMs(memberId: string): number | undefined {
     const dueAtMs = this.#dueAtMs.get(memberId)
     return dueAtMs === undefined ? undefined : dueAtMs - this.#clock.monotonicMs()
   }
 
-  /** Members that are overdue, or were never heard from, come last. */
+  /** Sorts members by when their next heartbeat is due. Overdue members and those never heard from come last. */
   byNextHeartbeat(memberIds: Iterable<string>): string[] {
     const overdueAtMs = this.#clock.monotonicMs() - OVERDUE_MS
     const members = Array.from(memberIds, (memberId) => {

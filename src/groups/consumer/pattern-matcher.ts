@@ -5,28 +5,31 @@ import type * as re2js from 're2js'
 import type { Env } from '../../env/env.ts'
 import { Turns } from '../../env/turns.ts'
 
-/** In characters, with counted repetitions such as `x{100}` written out. */
+/** The maximum pattern length in characters, after expanding counted repetitions such as `x{100}`. */
 const PATTERN_SIZE_MAX = 8_000
-/** Instructions times characters of one match: the largest pattern may meet the longest topic name. */
+/** The cost limit of one match (regex instructions × name length). It allows the largest pattern against the longest topic name. */
 const WORK_MAX = 4_000_000
-/** Instructions times characters that count as one step of a turn. */
+/** The match cost (regex instructions × name length) that counts as one step towards yielding to the event loop. */
 const WORK_PER_STEP = 2_000
 
-/** An escape, a character class, a counted repetition with its bounds, or any other character. */
+/** Matches one regex token: an escape, a character class, a counted repetition with its bounds, or any other character. */
 const TOKENS = /\\[pPx]\{\w*\}|\\.|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]\\])*\]?|\{(\d+)(?:,(\d*))?\}|./gs
 
-/** One for each node. */
+/** Each node has a single instance, shared by all groups. */
 export class PatternMatcher {
   readonly #env: Pick<Env, 'timers' | 'host'>
   #library: Promise<typeof re2js> | undefined
-  /** Patterns are matched one after the other, so that together they take one share of each event loop turn. */
+  /** The tail of the match queue. Patterns are matched one at a time, so that they share one budget per event loop turn. */
   #last: Promise<unknown> = Promise.resolve()
 
   constructor(env: Pick<Env, 'timers' | 'host'>) {
     this.#env = env
   }
 
-  /** Why the pattern is refused; undefined if it is valid. `longestName`: in characters, if names may be longer than a topic's. */
+  /**
+   * Returns why the pattern is invalid, or undefined if it is valid. Pass `longestName` (in characters) if names can be longer than
+   * topic names.
+   */
   async problemOf(pattern: string, longestName = 0): Promise<string | undefined> {
     const compiled = await this.#compile(pattern)
     if (typeof compiled === 'string') return compiled
@@ -34,13 +37,13 @@ export class PatternMatcher {
     return `The pattern is too large for a name of ${longestName} characters.`
   }
 
-  /** The names that the pattern matches as a whole and that `accept` takes. An invalid pattern matches none. */
+  /** Returns the names that fully match the pattern and pass `accept`. An invalid pattern matches nothing. */
   matching(pattern: string, names: () => Iterable<string>, accept: (name: string) => boolean): Promise<string[]> {
     const match = async (): Promise<string[]> => {
       const compiled = await this.#compile(pattern)
       if (typeof compiled === 'string') return []
       const turns = new Turns(this.#env.timers)
-      // Compiling took a turn's share.
+      // Yield, because compiling used up this event loop turn's budget.
       await turns.take(Infinity)
       const matched: string[] = []
       for (const name of names()) {
@@ -49,13 +52,13 @@ export class PatternMatcher {
       }
       return matched
     }
-    // A failure is its own caller's to handle.
+    // Run even if the previous match failed. Its own caller handles that error.
     const result = this.#last.then(match, match)
     this.#last = result
     return result
   }
 
-  /** Compiled patterns are not kept: each may grow an automaton of several megabytes. */
+  /** Returns the compiled pattern or an error message. Nothing is cached, because each automaton can grow to several megabytes. */
   async #compile(pattern: string): Promise<re2js.RE2JS | string> {
     const tooLarge = `The pattern is too large: with its repetitions written out, it may have ${PATTERN_SIZE_MAX} characters.`
     if (pattern.length > PATTERN_SIZE_MAX || expandedSize(pattern) > PATTERN_SIZE_MAX) return tooLarge
@@ -71,7 +74,7 @@ export class PatternMatcher {
   }
 }
 
-/** An estimate from the text, because compiling a huge pattern would itself take long. */
+/** Estimates the expanded size from the pattern text, because compiling a huge pattern would itself be slow. */
 function expandedSize(pattern: string): number {
   const enclosing: number[] = []
   let [size, last] = [0, 0]

@@ -7,20 +7,20 @@ import type { ConsumerGroup } from './consumer-group.ts'
 import type { PatternMatcher } from './pattern-matcher.ts'
 import { CONSUMER_RECORDS, sortedTopicNames } from './records.ts'
 
-/** What a heartbeat brings along for its member's pattern. */
+/** What a heartbeat supplies for resolving its member's regex subscription. */
 export interface PatternAccess {
   readonly matcher: PatternMatcher
   /** Whether the member's principal may describe the topic. */
   readonly mayDescribe: (topic: string) => boolean
 }
 
-/** The least time between two resolutions of a pattern, however often topics and ACLs change. */
+/** The minimum time between two resolutions of a pattern, however often topics and ACLs change. */
 const REFRESH_INTERVAL_MS = 1_000
 
 interface Resolution {
   /** The `topicsVersion` that the record reflects; undefined if the resolution failed or is running. */
   version: number | undefined
-  /** On the monotonic clock. */
+  /** The earliest time for the next resolution, on the monotonic clock. */
   notBeforeMs: number
 }
 
@@ -30,7 +30,7 @@ export class PatternSubscriptions {
   readonly #resolutions = new Map<string, Resolution>()
   /** Patterns that have lost their last subscriber, perhaps only within a batch. */
   readonly #abandoned = new Set<string>()
-  /** Resolutions that have not ended, those of abandoned patterns included. */
+  /** The number of running resolutions, including those of abandoned patterns. */
   #running = 0
 
   constructor(group: ConsumerGroup) {
@@ -71,7 +71,7 @@ export class PatternSubscriptions {
     const last = this.#resolutions.get(pattern)
     if (last?.version === metadata.topicsVersion()) return
     if (env.clock.monotonicMs() < (last?.notBeforeMs ?? -Infinity)) return
-    // The record may be newer than this node's metadata.
+    // Keep the existing resolution while this node's metadata may be older than it.
     if (!isMetadataCurrent && !this.isUnresolved(pattern)) return
     // All groups share the matcher's queue, which a member that keeps changing its pattern must not fill.
     if (this.#running > this.#subscribers.size) return

@@ -11,9 +11,9 @@ const { STABLE, UNREVOKED_PARTITIONS, UNRELEASED_PARTITIONS } = ReconciliationSt
 export interface Reconciliation {
   readonly target: Assignment
   readonly targetEpoch: number
-  /** What the member reports that it owns; null: the same as before. */
+  /** The partitions that the member reports as owned. Null means unchanged. */
   readonly owned: Assignment | null
-  /** The target may be older than the member's subscription. */
+  /** Filters the target, which may be older than the member's subscription. */
   readonly isSubscribed: (topicId: string) => boolean
   readonly isOwnedByOther: (topicId: string, partition: number) => boolean
 }
@@ -44,7 +44,7 @@ function nextAssignment(current: CurrentAssignment, input: Reconciliation): Curr
   const revoking = epochedPartitionsOf(current.partitionsPendingRevocation, current.memberEpoch)
   const target = input.target.filter(({ topicId }) => isSubscribed(topicId))
   const isTarget = lookupOf(target)
-  // One revocation ends before the next begins, so that its timeout measures the member, and not the group's churn.
+  // Finish one revocation before starting the next, so that the rebalance timeout measures the member and not the group's churn.
   const isRevoking = ownsAny(revoking)
   const keeps = ({ topicId, partition }: EpochedPartition): boolean =>
     isRevoking ? isSubscribed(topicId) : isTarget(topicId, partition)
@@ -98,7 +98,7 @@ export function groupedByTopic(partitions: readonly EpochedPartition[]): Partiti
   })
 }
 
-/** Everything that no other member may get. */
+/** Returns the member's assigned partitions and those pending revocation. No other member may be given them. */
 export function ownedPartitionsOf(current: CurrentAssignment): EpochedPartition[] {
   const { assignedPartitions, partitionsPendingRevocation, memberEpoch } = current
   return epochedPartitionsOf([...assignedPartitions, ...partitionsPendingRevocation], memberEpoch)

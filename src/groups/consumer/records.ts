@@ -21,7 +21,7 @@ export const CONSUMER_RECORDS = {
   pattern: recordType(formats.consumerGroupRegularExpressionKey, formats.consumerGroupRegularExpressionValue),
 } as const
 
-/** A member's subscription and client details. Its topic names are sorted and distinct; without a pattern, the pattern is ''. */
+/** A member's subscription and client details. Topic names are sorted and distinct. The regex is '' if there is none. */
 export type ConsumerMember = ValueOf<typeof formats.consumerGroupMemberMetadataValue>
 
 /** A member's epoch, and the partitions that it owns. */
@@ -38,7 +38,7 @@ export const ReconciliationState = {
   UNRELEASED_PARTITIONS: 2,
 } as const
 
-/** Member epochs with a meaning of their own. */
+/** Special member epochs in heartbeat requests. */
 export const JOIN_EPOCH = 0
 export const LEAVE_EPOCH = -1
 /** A static member has left for a restart, and keeps its partitions until its session ends. */

@@ -1,4 +1,4 @@
-// Keeps a consumer group's target assignment up to date: gathers what the assignor needs, and runs it at most once an interval.
+// Keeps a consumer group's target assignment up to date, running the assignor at most once per assignment interval.
 
 import type { GroupBatch } from '../group-batch.ts'
 import type { AssignableMember, AssignableTopic, ServerAssignor } from './assignors/assignor.ts'
@@ -9,10 +9,10 @@ import type { ConsumerMember } from './records.ts'
 
 const ASSIGNORS: Readonly<Record<string, ServerAssignor>> = { uniform: assignUniformly, range: assignByRange }
 
-/** A new member reads nothing until the next target assignment, so it waits only this part of the assignment interval. */
+/** A new member is idle until the next target assignment, so it waits only this fraction of the assignment interval. */
 const NEWCOMER_INTERVAL_SHARE = 1 / 4
 
-/** Returns how long until a stale target may be computed; undefined: the target is up to date. */
+/** Recomputes a stale target assignment if it is due. Returns the delay until it is due, or undefined if the target is now current. */
 export function updateTarget(
   group: ConsumerGroup,
   batch: GroupBatch,
@@ -23,7 +23,7 @@ export function updateTarget(
   const intervalMs = group.configs['consumer.assignment.interval.ms']
   const delayMs = group.assignmentDelayMs(intervalMs * (forNewcomer ? NEWCOMER_INTERVAL_SHARE : 1))
   if (delayMs > 0) return delayMs
-  // The epoch must describe the topics that the target is made from, or a target from stale metadata would never be replaced.
+  // The epoch's metadata hash must match the topics used here, or a target computed from stale metadata would never be replaced.
   if (!group.hasTopicsOfEpoch) group.bumpEpoch(batch)
   const targets = ASSIGNORS[group.assignorName]!({
     members: assignableMembers(group),
@@ -33,7 +33,7 @@ export function updateTarget(
   return undefined
 }
 
-/** Members learn of a change with their next heartbeat, so those whose heartbeat is due first are the first to be changed. */
+/** Lists members in the order of their next heartbeat, so that the assignor changes those that will learn of it soonest. */
 function assignableMembers(group: ConsumerGroup): AssignableMember[] {
   const { metadata } = group.host
   const topics = new Map<string, AssignableTopic>()

@@ -37,7 +37,7 @@ export function consumerGroupToJoin(host: GroupHost, batch: GroupBatch, groupId:
   const group = new ConsumerGroup(host, groupId)
   batch.replace(group)
   if (before === undefined || before.isEmpty) return group
-  // Assignments name their topics: one that this node's metadata lacks would be dropped, and later assigned a second time.
+  // Classic assignments use topic names. A topic missing from stale metadata would be dropped here and later assigned twice.
   if (!host.isMetadataCurrent) return new GroupError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
   const members = convertibleMembers(host, before)
   if (typeof members === 'string') {
@@ -50,7 +50,7 @@ export function consumerGroupToJoin(host: GroupHost, batch: GroupBatch, groupId:
   return group
 }
 
-/** Or the reason why the group can't be converted. */
+/** Returns the members to convert, or the reason why the group can't be converted. */
 function convertibleMembers(host: GroupHost, classic: ClassicGroup): Converted[] | string {
   const configs = host.configs()
   const policy = configs['group.consumer.migration.policy']
@@ -63,7 +63,7 @@ function convertibleMembers(host: GroupHost, classic: ClassicGroup): Converted[]
   }
   const converted: Converted[] = []
   for (const member of classic.members.values()) {
-    // It owns nothing, and may not know its id yet. Its JoinGroup is answered with REBALANCE_IN_PROGRESS, and it joins again.
+    // Skip new members, which own nothing and may not know their id yet. They get REBALANCE_IN_PROGRESS and rejoin.
     if (member.isNew) continue
     const metadata = member.protocols[0]?.metadata ?? NO_BYTES
     const subscription = decodeEmbedded(consumerProtocolSubscription, metadata)
@@ -124,6 +124,6 @@ function addMembers(group: ConsumerGroup, batch: GroupBatch, members: readonly C
   }
   group.bumpEpoch(batch, epoch)
   group.setTarget(batch, targets)
-  // Nothing says that the classic assignment is complete, or that it suits this group's assignor.
+  // Force a new target, because the classic assignment may be incomplete or differ from what this group's assignor computes.
   group.bumpEpoch(batch)
 }

@@ -7,7 +7,7 @@ interface TopicPartitions {
   readonly partitions: readonly number[]
 }
 
-/** Those that the coordinator makes name each topic and each partition once, and no topic without partitions. */
+/** Partitions by topic. An assignment built by the coordinator has no duplicates and no topics without partitions. */
 export type Assignment = readonly TopicPartitions[]
 
 export const NO_PARTITIONS: readonly never[] = []
@@ -18,7 +18,7 @@ export function partitionCountOf(assignment: Assignment): number {
   return count
 }
 
-/** A membership test in constant time. A topic may occur several times. */
+/** Returns a constant-time test of whether the assignment contains a partition. The input may repeat a topic. */
 export function lookupOf(assignment: Assignment): (topicId: string, partition: number) => boolean {
   const topics = new Map<string, Set<number>>()
   for (const { topicId, partitions } of assignment) {
@@ -33,7 +33,7 @@ export function isSubset(part: Assignment, whole: Assignment): boolean {
   return part.every(({ topicId, partitions }) => partitions.every((one) => has(topicId, one)))
 }
 
-/** Whatever their order. */
+/** Compares two assignments, ignoring order. */
 export function isSameAssignment(a: Assignment, b: Assignment): boolean {
   return a === b || (partitionCountOf(a) === partitionCountOf(b) && isSubset(a, b))
 }

@@ -18,7 +18,7 @@ import { type KeyedRecord, RecordTable, type RecordType } from './record-table.t
 export interface GroupKind {
   /** All of its record types. */
   readonly recordTypes: readonly RecordType<unknown>[]
-  /** A group without records; the shard loads its table, and then starts it. */
+  /** Creates a group without records. The coordinator then loads its table and starts it. */
   create(host: GroupHost, groupId: string): Group & { readonly table: RecordTable }
 }
 
@@ -31,9 +31,9 @@ export interface HeartbeatRecordTypes<Member, Current> {
   readonly current: RecordType<Current>
 }
 
-/** Of a group that has never had a member, as in Kafka. */
+/** The epoch of a group that has never had a member, as in Kafka. */
 const INITIAL_EPOCH = 1
-/** Until a member's removal is tried again, if the log refused it. */
+/** The delay before retrying an expired member's removal if the log rejected it. */
 const EXPIRY_RETRY_MS = 1_000
 
 export abstract class HeartbeatGroup<
@@ -52,7 +52,7 @@ export abstract class HeartbeatGroup<
   readonly #sessions: MemberTimers
   /** How many subscriptions name each topic. */
   readonly #subscriptions = new Map<string, number>()
-  /** Of the subscribed topics, at a `topicsVersion`. */
+  /** The cached metadata hash of the subscribed topics, and the `topicsVersion` that it was computed for. */
   #hash: { readonly version: number; readonly value: number } | undefined
   /** When this coordinator last computed a target assignment, on the monotonic clock. */
   #assignedAtMs = -Infinity
@@ -104,7 +104,7 @@ export abstract class HeartbeatGroup<
     return this.table.get(this.#types.target, memberId)?.topicPartitions ?? NO_PARTITIONS
   }
 
-  /** Names of topics, whether they exist or not. */
+  /** The names of the subscribed topics, including those that don't exist. */
   subscribedTopics(): Iterable<string> {
     return this.#subscriptions.keys()
   }
@@ -113,7 +113,7 @@ export abstract class HeartbeatGroup<
     return this.#subscriptions.has(topic)
   }
 
-  /** A new coordinator gives every member a full session. */
+  /** Starts a full session timeout for every member. */
   start(): void {
     for (const memberId of this.members.keys()) this.touch(memberId)
   }
@@ -127,7 +127,7 @@ export abstract class HeartbeatGroup<
     this.#sessions.set(memberId, this.sessionTimeoutMs(memberId))
   }
 
-  /** In the order in which Kafka can replay them: the group epoch goes last. */
+  /** Returns the group's tombstones in an order that Kafka can replay, with the group epoch last. */
   tombstones(): KeyedRecord[] {
     const { current, target, targetEpoch, epoch } = this.#types
     const first: readonly RecordType<unknown>[] = [current, target, targetEpoch]
@@ -140,18 +140,18 @@ export abstract class HeartbeatGroup<
       .map((record) => ({ ...record, value: null }))
   }
 
-  /** Makes the target assignment stale. */
+  /** Bumps the group epoch, which makes the target assignment stale. */
   bumpEpoch(batch: GroupBatch, epoch = this.epoch + 1): void {
     batch.put(this.table, this.#types.epoch, '', { epoch, metadataHash: this.#metadataHash() })
   }
 
-  /** Whether a subscribed topic was created or deleted, or got more partitions, since the epoch rose. Cheap enough for each heartbeat. */
+  /** Whether a subscribed topic was created, deleted or expanded since the last epoch bump. Cheap enough for every heartbeat. */
   get haveTopicsChanged(): boolean {
-    // A new coordinator may know less than its predecessor, and would revoke the partitions of topics that it has not heard of.
+    // A new coordinator's metadata may lag, and acting on it would revoke the partitions of topics that it does not know yet.
     return this.host.isMetadataCurrent && !this.hasTopicsOfEpoch
   }
 
-  /** Whether this node's metadata, current or not, has the subscribed topics as they were when the epoch rose. */
+  /** Whether the subscribed topics in this node's metadata, even if it is stale, match the hash stored with the group epoch. */
   get hasTopicsOfEpoch(): boolean {
     return this.#metadataHash() === this.table.get(this.#types.epoch)?.metadataHash
   }
@@ -186,18 +186,18 @@ export abstract class HeartbeatGroup<
     })
   }
 
-  /** The members left or timed out. */
+  /** Removes members that left or timed out, and bumps the group epoch. */
   removeMembers(batch: GroupBatch, memberIds: Iterable<string>): void {
     for (const memberId of memberIds) this.deleteMember(batch, memberId)
     this.bumpEpoch(batch)
     if (this.isEmpty) this.setTarget(batch, new Map())
   }
 
-  /** Timeouts that remove their member. They end with the member, and with the group. */
+  /** Creates per-member timeouts that remove the member on expiry. They are cancelled when the member or the group goes away. */
   protected memberTimers(reason: string): MemberTimers {
     const { host, groupId } = this
     const timers = new MemberTimers(host.env, (memberId) => {
-      // Appending the removal cancels this.
+      // Schedule a retry, which is cancelled once the removal is appended.
       timers.set(memberId, EXPIRY_RETRY_MS)
       void host.write(groupId, (batch) => {
         this.removeMembers(batch, [memberId])
@@ -209,7 +209,7 @@ export abstract class HeartbeatGroup<
     return timers
   }
 
-  /** For watchers of records that subscribe the group to topics. */
+  /** Updates the subscription counts. Called by the watchers of records that hold subscribed topics. */
   protected countSubscription(before: readonly string[] = [], after: readonly string[] = []): void {
     if (before === after) return
     for (const topic of after) {
@@ -220,7 +220,7 @@ export abstract class HeartbeatGroup<
     }
   }
 
-  /** A sum, so that the order of the topics does not matter. It has 52 bits, and is not Kafka's: only coordinators compare it. */
+  /** A 52-bit sum of per-topic hashes, so topic order does not matter. It differs from Kafka's hash, but only coordinators compare it. */
   #metadataHash(): number {
     const { metadata } = this.host
     const version = metadata.topicsVersion()
@@ -239,7 +239,7 @@ export abstract class HeartbeatGroup<
   }
 }
 
-/** Adds to the key's count, and returns the sum. A count of 0 takes no memory. */
+/** Adds `by` to the key's count and returns the new count. Deletes the key at zero. */
 export function countIn<Key>(counts: Map<Key, number>, key: Key, by: number): number {
   const count = (counts.get(key) ?? 0) + by
   if (count === 0) counts.delete(key)

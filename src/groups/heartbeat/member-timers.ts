@@ -1,5 +1,5 @@
-// One timeout for each member of a group, such as its session. Extending a timeout only moves its deadline: the timer follows when it
-// fires, so a heartbeat costs no timer.
+// Per-member timeouts of a group, such as session timeouts. Extending a timeout only moves its deadline, and the timer re-arms when
+// it fires, so a heartbeat creates no timer.
 
 import { type Env, TIMER_MS_MAX, type Timer } from '../../env/env.ts'
 
@@ -24,7 +24,7 @@ export class MemberTimers {
     return this.#timeouts.has(memberId)
   }
 
-  /** Replaces the member's timeout, if it has one. */
+  /** Starts the member's timeout, replacing any existing one. */
   set(memberId: string, timeoutMs: number): void {
     const nowMs = this.#env.clock.monotonicMs()
     const deadlineMs = nowMs + timeoutMs

@@ -1,11 +1,11 @@
-// The records of a heartbeat-based group (KIP-848, KIP-932). Such a group is nothing but the last value of each of its keys, so it can be
-// rebuilt from every compacted form of the log, whatever the order of the records that remain.
+// The records of a heartbeat-based group (KIP-848, KIP-932). The group's state is just the latest value of each key, so it can be
+// rebuilt from any compacted form of the log, whatever the order of the remaining records.
 
 import { decodeVersioned, encodeVersioned, type MessageFormat } from '../../protocol/message.ts'
 
 /** One of Kafka's record types in `__consumer_offsets`. */
 export interface RecordType<Value> {
-  /** The int16 that opens the key. */
+  /** The int16 at the start of the key. */
   readonly id: number
   encodeKey(group: string, subject: string): Uint8Array
   /** The decoders throw ProtocolError. */
@@ -20,11 +20,11 @@ export interface KeyedRecord<Value = unknown> {
   readonly group: string
   /** The rest of the key: a member id or a pattern; '' for a record of the whole group. */
   readonly subject: string
-  /** Null: a tombstone. */
+  /** Null for a tombstone. */
   readonly value: Value | null
 }
 
-/** The key's only version is the record type. Its first field is the group id, and its second, if any, the subject. */
+/** Defines a record type, whose id is the key format's only version. The key's fields are the group id and, optionally, the subject. */
 export function recordType<Key, KeyInput, Value extends Input, Input>(
   key: MessageFormat<Key, KeyInput>,
   value: MessageFormat<Value, Input>,
@@ -40,19 +40,19 @@ export function recordType<Key, KeyInput, Value extends Input, Input>(
       return { group: fields[groupField] ?? '', subject: fields[subjectField] ?? '' }
     },
     encodeValue: (input) => encodeVersioned(value, value.maxVersion, input),
-    // Byte fields are views, which would keep the whole read buffer alive.
+    // Copy the bytes first, because decoded byte fields are views that would keep the whole read buffer alive.
     decodeValue: (bytes) => decodeVersioned(value, new Uint8Array(bytes)).value,
   }
 }
 
-/** `before` or `after` is undefined where the key had, or has, no value. */
+/** Observes changes to a key. `before` is undefined for a new key, and `after` for a deleted one. */
 export type Watcher<Value> = (subject: string, before: Value | undefined, after: Value | undefined) => void
 
 const NO_VALUES: ReadonlyMap<string, never> = new Map<string, never>()
 
 export class RecordTable {
   readonly group: string
-  /** By type and subject; no map in it is empty. */
+  /** Values by record type and subject. Invariant: no inner map is empty. */
   readonly #values = new Map<RecordType<unknown>, Map<string, unknown>>()
   readonly #watchers = new Map<RecordType<unknown>, Watcher<never>[]>()
 
@@ -68,7 +68,7 @@ export class RecordTable {
     return this.#values.get(type)?.get(subject) as Value | undefined
   }
 
-  /** By subject. */
+  /** Returns all values of a record type, by subject. */
   all<Value>(type: RecordType<Value>): ReadonlyMap<string, Value> {
     return (this.#values.get(type) as Map<string, Value> | undefined) ?? NO_VALUES
   }
@@ -81,12 +81,12 @@ export class RecordTable {
     }
   }
 
-  /** For indexes. A watcher also sees loading and rollbacks, so it must have no other effect. */
+  /** Registers a watcher that maintains an index. It also runs during loading and rollback, so it must have no other side effects. */
   watch<Value>(type: RecordType<Value>, watcher: Watcher<Value>): void {
     this.#watchers.set(type, [...(this.#watchers.get(type) ?? []), watcher])
   }
 
-  /** Returns the record that undoes it. */
+  /** Applies the record and returns its inverse, for rollback. */
   apply(record: KeyedRecord): KeyedRecord {
     const { recordType: type, subject, value } = record
     const values = this.#values.get(type) ?? new Map<string, unknown>()

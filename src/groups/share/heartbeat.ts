@@ -20,9 +20,9 @@ const JOIN_EPOCH = 0
 const LEAVE_EPOCH = -1
 /** Kafka's limit: the length of a UUID. */
 const MEMBER_ID_LENGTH_MAX = 36
-/** Of a topic name, and here of a rack id too. */
+/** The maximum length of a topic name, also applied to rack ids. */
 const NAME_LENGTH_MAX = 249
-/** A subscription stays in memory on every replica. Members of the other types of group have the same limit. */
+/** Subscriptions are limited in size because they stay in memory on every replica. Other group types have the same limit. */
 const SUBSCRIPTION_BYTES_MAX = 1024 * 1024
 /** The shortest interval that a member is given while it waits for its assignment. */
 const HURRIED_INTERVAL_MS = 100
@@ -34,7 +34,7 @@ const NOT_ASSIGNED: ShareMemberAssignment = {
   assignedPartitions: NO_PARTITIONS,
 }
 
-/** What is wrong with the request whatever the group's state; undefined if nothing. */
+/** Validates the request independently of the group's state. Returns an error message, or undefined if it is valid. */
 export function shareHeartbeatProblem(
   { groupId, memberId, memberEpoch, rackId, subscribedTopicNames: topics }: ShareHeartbeatRequest,
   topicsMax: number,
@@ -96,7 +96,7 @@ function memberRefusal(group: ShareGroup, { memberId, memberEpoch }: ShareHeartb
     return new GroupError(ErrorCode.GROUP_MAX_SIZE_REACHED, message)
   }
   const current = group.current(memberId) ?? NOT_ASSIGNED
-  // The previous epoch: the member has not received the last response.
+  // Accept the previous epoch too, in case the member missed the last response.
   const valid = [JOIN_EPOCH, LEAVE_EPOCH, current.memberEpoch, current.previousMemberEpoch]
   if (valid.includes(memberEpoch)) return undefined
   const message = `The member's epoch is ${current.memberEpoch}, not ${memberEpoch}. The member must join again.`
@@ -114,7 +114,7 @@ function stay(
   const hasNewSubscription = updateMember(group, batch, request, context)
   if (hasNewSubscription || group.haveTopicsChanged) group.bumpEpoch(batch)
   const isDue = group.assignmentDelayMs(configs['share.assignment.interval.ms']) === 0
-  // An assignment of nothing would only delay the first real one by an assignment interval.
+  // Wait for the first initialized topic, because an empty assignment would delay the real one by an assignment interval.
   const isFirstPending =
     group.statePartitions.initializedTopics.length === 0 && group.keeper.progressExpectedInMs !== undefined
   if (group.assignmentEpoch < group.epoch && isDue && !isFirstPending) group.assign(batch)
@@ -140,7 +140,7 @@ function stay(
   }
 }
 
-/** Shorter while a new assignment is on its way. In Kafka, a new group waits a full interval for its first records. */
+/** Shortens the interval while a new assignment is pending. In Kafka, a new group waits a full interval for its first records. */
 function heartbeatIntervalMs(group: ShareGroup, configs: GroupConfigs): number {
   const intervalMs = configs['share.heartbeat.interval.ms']
   const progressMs = group.keeper.progressExpectedInMs
@@ -149,7 +149,7 @@ function heartbeatIntervalMs(group: ShareGroup, configs: GroupConfigs): number {
   return Math.min(intervalMs, Math.max(HURRIED_INTERVAL_MS, progressMs ?? delayMs))
 }
 
-/** True if the member is new, or its subscription changed. */
+/** Adds or updates the member. Returns true if it is new or its subscription changed. */
 function updateMember(
   group: ShareGroup,
   batch: GroupBatch,
@@ -164,7 +164,7 @@ function updateMember(
   const after: ShareMember = {
     clientId,
     clientHost,
-    // Null means "unchanged", except in a join, which states the whole member.
+    // Null means "unchanged", except in a join, which carries all member fields.
     rackId: memberEpoch === JOIN_EPOCH ? rackId : (rackId ?? before?.rackId ?? null),
     subscribedTopicNames: topics,
   }
@@ -174,7 +174,7 @@ function updateMember(
   return before === undefined || !isSameSubscription
 }
 
-/** The target may be older than the member's subscription, and still name topics that the member has dropped. */
+/** Gives the member its target assignment, minus any topics that it has unsubscribed from since the target was computed. */
 function moveToTarget(
   group: ShareGroup,
   batch: GroupBatch,

@@ -9,13 +9,13 @@ import { type NamedTopic, topicsWithState } from './state-partitions.ts'
 import { deleteState, initializeState, type TopicErrors } from './state-steps.ts'
 
 export interface TopicStartOffsets extends NamedTopic {
-  /** By partition; at least one, and only partitions that exist. */
+  /** Start offsets by partition. Must be non-empty and contain only existing partitions. */
   readonly startOffsets: ReadonlyMap<number, number>
 }
 
 /**
- * Sets start offsets, and discards the delivery counts and in-flight records of these partitions. Creates the group if it does not exist.
- * `isOfRestore`: members are no obstacle, because they receive nothing from topics that are being restored.
+ * Sets start offsets, and discards the delivery counts and in-flight records of these partitions. Creates the group if it does not
+ * exist. With `isOfRestore` the group may have members, because they receive nothing from topics that are being restored.
  */
 export async function alterShareOffsets(
   host: GroupHost,

@@ -9,7 +9,7 @@ import { ShareGroupRig } from './testing/share-group-rig.ts'
 
 const NO_STATE = [undefined, undefined, undefined, undefined] as const
 
-test('a first member is asked back soon, and gets its partitions once their state is initialized', async () => {
+test('the first member gets a short heartbeat interval, and its partitions once their state is initialized', async () => {
   const g = new ShareGroupRig()
   const joined = await g.heartbeat('a')
   assert.deepEqual([joined.assignment, joined.heartbeatIntervalMs], [{ topicPartitions: [] }, 200])
@@ -59,7 +59,7 @@ test('a member keeps its rack until it joins again without one', async () => {
   assert.equal((await g.describe()).members[0]?.rackId, null)
 })
 
-test('wrong epochs, too many members and other types of group are refused', async () => {
+test('wrong epochs, too many members and other group types are rejected', async () => {
   const g = new ShareGroupRig({ configs: { 'group.share.max.size': '1' } })
   assert.equal((await g.heartbeat('a', { epoch: 1 })).errorCode, ErrorCode.GROUP_ID_NOT_FOUND)
   await g.converge('a')
@@ -114,7 +114,7 @@ test('an added partition starts at offset 0, and a topic that is created again i
   assert.deepEqual(g.startOffsets('t'), [-1, -1])
 })
 
-test('a coordinator whose metadata is behind does not take a topic for deleted', async () => {
+test('a coordinator with stale metadata does not treat a topic as deleted', async () => {
   const first = new ShareGroupRig()
   await first.alter('t', [5, 6, 7, 8])
   await first.converge('a')
@@ -209,7 +209,7 @@ test('state that a deleted group of the same id left behind is replaced', async 
   assert.deepEqual(g.startOffsets('t'), [-1, -1, -1, -1])
 })
 
-test("a deposed coordinator's late call spares a later group of the same id", async () => {
+test("a deposed coordinator's late call does not affect a later group with the same id", async () => {
   for (const late of ['deletion', 'reset']) {
     const first = new ShareGroupRig()
     for (let i = 0; i < 3; i++) await first.alter('t', [5, 6, 7, 8])

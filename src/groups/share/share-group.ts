@@ -17,10 +17,10 @@ import { deleteState } from './state-steps.ts'
 export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignment> {
   readonly type = 'share'
   readonly protocolType = 'share'
-  /** As in Kafka, a share group keeps its position in a queue until it is deleted. */
+  /** As in Kafka, a share group never expires. It keeps its offsets until it is deleted. */
   readonly isExpirable = false
   readonly keeper: StateKeeper = new StateKeeper(this)
-  /** DeleteGroups requests in progress. */
+  /** The number of DeleteGroups requests in progress. */
   #deletions = 0
 
   constructor(host: GroupHost, groupId: string) {
@@ -31,7 +31,7 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
     return this.isEmpty ? 'Empty' : 'Stable'
   }
 
-  /** No member may join meanwhile: the deletion would be refused, though the group had already lost its state. */
+  /** Blocks joins during DeleteGroups. A new member would make the deletion fail after the group had already lost its state. */
   get isBeingDeleted(): boolean {
     return this.#deletions > 0
   }
@@ -121,7 +121,7 @@ export const SHARE_GROUP_KIND: GroupKind = {
   create: (host, groupId) => new ShareGroup(host, groupId),
 }
 
-/** GROUP_ID_NOT_FOUND also for a group of another type: unlike consumer groups, share groups are never converted. */
+/** Returns GROUP_ID_NOT_FOUND if the group is missing or of another type. Unlike consumer groups, share groups are never converted. */
 export function asShareGroup(groupId: string, group: Group | undefined): ShareGroup | GroupError {
   if (group instanceof ShareGroup) return group
   const message =

@@ -1,4 +1,4 @@
-// The simple assignor: coverage, balance and stickiness, for every small size of a group.
+// Tests the simple assignor's coverage, balance and stickiness for all small group sizes.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -12,14 +12,14 @@ export const SHARE_ASSIGNOR_NAME = 'simple'
 export interface AssignableShareMember {
   readonly memberId: string
   readonly subscribedTopicNames: readonly string[]
-  /** Its last target assignment. */
+  /** The member's previous target assignment. */
   readonly previous: Assignment
 }
 
 interface Slot {
   readonly topicId: string
   readonly partition: number
-  /** How many more members it needs. */
+  /** How many more members the partition needs. */
   vacancies: number
 }
 
@@ -29,7 +29,7 @@ interface Pool {
   readonly topics: NamedPartitions[]
 }
 
-/** Has an entry for every member. */
+/** Computes the target assignment. The result has an entry for every member. */
 export function assignShares(
   members: readonly AssignableShareMember[],
   topics: readonly NamedPartitions[],
@@ -65,7 +65,7 @@ function balance({ members, topics }: Pool): Map<AssignableShareMember, Set<Slot
     new Map(partitions.map((partition) => [partition, { topicId, partition, vacancies: sharing }]))
   const slots = new Map(topics.map((topic) => [topic.topicId, slotsOf(topic)]))
   const quota = Math.floor((sharing * count) / members.length)
-  // So many members get one partition more than the quota.
+  // This many members get one partition more than the quota.
   let extras = (sharing * count) % members.length
   const held = new Map(members.map((member) => [member, new Set<Slot>()]))
   const give = (own: Set<Slot>, slot: Slot): void => {

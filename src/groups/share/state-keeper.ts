@@ -1,6 +1,6 @@
-// Keeps a share group's state in the share coordinator in line with the group. In the background it initializes the partitions of
-// subscribed topics, finishes what an earlier coordinator or a failed request began, and forgets deleted topics. It also runs the
-// operations of admin requests, so that no two changes of a group's state overlap.
+// Reconciles a share group's state in the share coordinator with the group. In the background it initializes the partitions of
+// subscribed topics, finishes operations left by an earlier coordinator or a failed request, and drops deleted topics. Admin
+// operations also run through it, so that changes to a group's state never overlap.
 
 import type { Timer } from '../../env/env.ts'
 import { backoffMs } from '../../env/retry.ts'
@@ -21,19 +21,19 @@ import {
 import { deleteState, initializeState, type TopicErrors, wholeTopic, writeToGroup } from './state-steps.ts'
 
 const BACKOFF = { firstMs: 200, maxMs: 10_000 }
-/** Operations of one group that run or wait. */
+/** The maximum number of running and queued operations per group. */
 const OPERATIONS_MAX = 1_000
 
 export class StateKeeper {
   readonly #group: ShareGroup
   #lastOperation: Promise<unknown> = Promise.resolve()
   #operations = 0
-  /** Set while the background work runs, or waits for its retry. */
+  /** True while the background work is running or waiting to retry. */
   #isBusy = false
   #retry: Timer | undefined
   #failures = 0
   #isStopped = false
-  /** What was last found to need no work, so that a heartbeat need not look at every partition. */
+  /** The last state and inputs that needed no work, cached so that a heartbeat need not check every partition. */
   #settledAt: { readonly state: StatePartitions; readonly inputs: string } | undefined
 
   constructor(group: ShareGroup) {
@@ -41,7 +41,7 @@ export class StateKeeper {
     group.table.watch(SHARE_RECORD_TYPES.member, () => (this.#settledAt = undefined))
   }
 
-  /** When the background work may have advanced; undefined if there is none. */
+  /** The estimated time until the background work makes progress; undefined if there is no work. */
   get progressExpectedInMs(): number | undefined {
     return this.#isBusy || this.#hasWork() ? backoffMs(BACKOFF, this.#failures + 1) : undefined
   }
@@ -81,7 +81,7 @@ export class StateKeeper {
       return await result
     } finally {
       this.#operations--
-      // A failed operation may have left an intention.
+      // A failed operation may have left an intent record, which the background work must finish.
       this.wake()
     }
   }
@@ -109,7 +109,7 @@ export class StateKeeper {
     this.#retry = host.env.timers.after(delayMs, resume)
   }
 
-  /** The first error, if any. A topic that fails does not hold up the others. */
+  /** Runs one reconciliation pass and returns the first error, if any. A failing topic does not block the others. */
   async #reconcile(): Promise<GroupError | undefined> {
     const group = this.#group
     const gone = this.#deletedTopics()

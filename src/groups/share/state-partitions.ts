@@ -1,5 +1,5 @@
-// The group coordinator's record of the partitions for which the share coordinator holds state of a group. An intention is recorded
-// before the share coordinator is called, so that the next group coordinator can finish what a failed one began.
+// The group coordinator's record of the partitions for which the share coordinator holds a group's state. An intent is recorded
+// before each call to the share coordinator, so that the next group coordinator can finish what a failed one began.
 //
 //   (absent) → initializing → initialized → deleting → (absent)
 //
@@ -20,7 +20,7 @@ export const NO_STATE_PARTITIONS: StatePartitions = {
   deletingTopics: [],
 }
 
-/** Each partition is in one stage at most. */
+/** Asserts that each partition is in at most one stage. */
 export function assertDisjoint(state: StatePartitions): void {
   const isInitialized = lookupOf(state.initializedTopics)
   const isTwice = state.initializingTopics.some(({ topicId, partitions }) =>
@@ -32,7 +32,7 @@ export function assertDisjoint(state: StatePartitions): void {
   assert(!isInUse, 'a topic whose share state is being deleted is in use')
 }
 
-/** Partitions that are initialized stay so: a reset replaces their state in one step. */
+/** Marks partitions as initializing, except those already initialized, because a reset replaces their state in one step. */
 export function withInitializing(state: StatePartitions, topics: readonly NamedPartitions[]): StatePartitions {
   const added = subtractPartitions(topics, state.initializedTopics)
   return { ...state, initializingTopics: unitePartitions(state.initializingTopics, added) }
@@ -62,7 +62,7 @@ export function withoutTopics(state: StatePartitions, topics: readonly NamedTopi
   }
 }
 
-/** A topic may appear twice. */
+/** Lists the topics in all three stages. A topic may appear twice. */
 export function topicsWithState(state: StatePartitions): NamedTopic[] {
   return [...state.initializingTopics, ...state.initializedTopics, ...state.deletingTopics]
 }
@@ -76,7 +76,7 @@ export function unitePartitions(a: readonly NamedPartitions[], b: readonly Named
   return [...united.values()]
 }
 
-/** Leaves out the topics of which no partition remains. */
+/** Returns the partitions of `a` that are not in `b`, omitting topics that become empty. */
 export function subtractPartitions(a: readonly NamedPartitions[], b: readonly NamedPartitions[]): NamedPartitions[] {
   const removed = new Map(b.map(({ topicId, partitions }) => [topicId, partitions]))
   return a.flatMap(({ topicId, topicName, partitions: all }) => {

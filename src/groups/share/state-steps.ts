@@ -1,8 +1,9 @@
-// The steps by which the group coordinator changes a share group's state in the share coordinator. `StateKeeper` runs them one at a time.
+// The steps by which the group coordinator changes a share group's state in the share coordinator. `StateKeeper` runs them one at a
+// time.
 //
-// Every call to the share coordinator carries a group epoch that was committed for this call alone. So a deposed group coordinator
-// can begin no call, and one of its calls that arrives late is fenced by the state epoch of any later one. The call also names
-// the state that was there before that commit, which fences it where a later group of the same id has lower epochs.
+// Every call to the share coordinator carries a group epoch that was committed for this call alone. A deposed group coordinator
+// therefore can't start a call, and a delayed call is fenced by the state epoch of any later one. Each call also identifies the state
+// that existed before that commit, which fences it even if a later group with the same id has lower epochs.
 
 import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -19,19 +20,19 @@ import {
   withoutTopics,
 } from './state-partitions.ts'
 
-/** By topic id; a topic without an entry succeeded. */
+/** Errors by topic id. A topic without an entry succeeded. */
 export type TopicErrors = ReadonlyMap<string, GroupError>
 
 export interface Initialization {
   readonly topics: readonly NamedPartitions[]
   readonly startOffsetOf: (partition: ShareTopicPartition) => number
-  /** True for a reset. Otherwise the state that an interrupted attempt wrote is kept: it may have been a reset too. */
+  /** True for a reset. If false, state written by an interrupted attempt is kept, because that attempt may have been a reset. */
   readonly replaces: boolean
-  /** Asked in the turn in which the intention is recorded. */
+  /** A precondition, checked in the same event loop turn in which the intent is recorded. */
   readonly refusal?: () => GroupError | undefined
 }
 
-/** A GroupError: the group coordinator refused or failed. After a failure the outcome is unknown. */
+/** Returns per-topic errors, or a GroupError if the group coordinator rejected the operation or failed (outcome unknown). */
 export async function initializeState(
   group: ShareGroup,
   { topics: wanted, startOffsetOf, replaces, refusal }: Initialization,
@@ -57,7 +58,7 @@ export async function initializeState(
     .map((observed) => ({ ...observed, startOffset: startOffsetOf(observed) }))
   const results = await port.initialize(group.groupId, stateEpoch, partitions)
   for (const [topicId, error] of errorsOf(results)) errors.set(topicId, error)
-  // Whole topics only: the rest of a partly initialized topic would be taken for added partitions, and start at offset 0.
+  // Mark only whole topics as initialized. The rest of a partial topic would look like added partitions, and start at offset 0.
   const done = topics.filter(({ topicId }) => !errors.has(topicId))
   if (done.length === 0) return errors
   return writeToGroup(group, (batch) => {
@@ -66,7 +67,7 @@ export async function initializeState(
   })
 }
 
-/** As `initializeState`. This node's metadata must be current, because it says which partitions a topic has. */
+/** Returns errors like `initializeState`. This node's metadata must be current, because it determines each topic's partitions. */
 export async function deleteState(
   group: ShareGroup,
   wanted: readonly NamedTopic[],
@@ -91,8 +92,8 @@ export async function deleteState(
   if (topics.length === 0) return errors
   const observed = summaries.filter(({ topicId }) => !errors.has(topicId))
   const results = await port.delete(group.groupId, stateEpoch, observed)
-  // State that fences the deletion was left by a late call, and is replaced before use. If instead this coordinator is deposed, its next
-  // write fails.
+  // Ignore FENCED_STATE_EPOCH. Either a delayed call left that state, and it is replaced before use, or this coordinator is deposed,
+  // and its next write fails.
   const failures = results.filter(({ errorCode }) => errorCode !== ErrorCode.FENCED_STATE_EPOCH)
   for (const [topicId, error] of errorsOf(failures)) errors.set(topicId, error)
   const done = topics.filter(({ topicId }) => !errors.has(topicId))
@@ -103,7 +104,7 @@ export async function deleteState(
   })
 }
 
-/** One element, or none if there is no such topic. */
+/** Returns all partitions of the topic as a one-element list, or an empty list if the topic does not exist. */
 export function wholeTopic({ host }: ShareGroup, topicName: string): NamedPartitions[] {
   const length = host.metadata.partitionCount(topicName)
   if (length === undefined) return []
@@ -111,7 +112,7 @@ export function wholeTopic({ host }: ShareGroup, topicName: string): NamedPartit
   return [{ topicId: host.metadata.topicId(topicName), topicName, partitions }]
 }
 
-/** Writes only while this object is the group: not after it was deleted, or loaded again in a later leader epoch. */
+/** Writes only if `group` is still the live instance, that is, it was neither deleted nor reloaded in a later leader epoch. */
 export function writeToGroup<Response>(
   group: ShareGroup,
   decide: (batch: GroupBatch) => Response | GroupError,

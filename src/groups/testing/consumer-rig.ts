@@ -16,7 +16,7 @@ export class ConsumerRig extends GroupRig {
   readonly matcher = new PatternMatcher(this.time)
   mayDescribe: (topic: string) => boolean = () => true
 
-  /** Without an assignment interval, unless the configs give one. */
+  /** Opens a rig whose assignment interval is 0 unless the configs override it. */
   static async open(options: GroupRigOptions = {}): Promise<ConsumerRig> {
     const configs = { 'group.consumer.assignment.interval.ms': '0', ...options.configs }
     const rig = new ConsumerRig({ ...options, configs })
@@ -41,7 +41,7 @@ export class ConsumerRig extends GroupRig {
     return groups[0]!
   }
 
-  /** The same node takes over again, with nothing but the committed records. */
+  /** Makes the same node take over again, with only the committed records. */
   async failOver(): Promise<void> {
     this.log.loseLeadership()
     this.log.lead()
@@ -60,7 +60,7 @@ export class ConsumerRig extends GroupRig {
   }
 }
 
-/** Takes each assignment at once, and reports it with its next heartbeat. */
+/** A consumer that adopts each assignment immediately and reports it in its next heartbeat. */
 export class RigMember {
   epoch = 0
   owned: Assignment = []
@@ -73,7 +73,7 @@ export class RigMember {
     this.settings = settings
   }
 
-  /** Such as `t0 t1`. */
+  /** The owned partitions as text, such as `t0 t1`. */
   get partitions(): string {
     const nameOf = (id: string) => [...this.#rig.topics.keys()].find((t) => this.#rig.idOf(t) === id)
     return this.owned
@@ -103,7 +103,7 @@ export class RigMember {
     return error
   }
 
-  /** Of one partition of `t`. */
+  /** Commits an offset for one partition of `t`, and returns the error name. */
   async commit(partitionIndex: number, epoch = this.epoch, version = 9): Promise<string> {
     const partitions = [{ partitionIndex, committedOffset: 7, committedMetadata: null }]
     const claim = { memberId: this.settings.memberId!, generationIdOrMemberEpoch: epoch }

@@ -1,5 +1,5 @@
-// Test support: a coordinator over logs in memory and virtual time, called as the broker calls it. Every response goes
-// through its codec, so that one that does not fit its version fails the test.
+// Test support: a coordinator on in-memory logs and virtual time, called the way the broker calls it. Every response goes through its
+// codec, so a response that is invalid for its version fails the test.
 
 import { KNOWN_LEVELS } from '../../base/format-level.ts'
 import { resolveBrokerConfigs, resolveGroupConfigs } from '../../base/config/resolve.ts'
@@ -31,7 +31,7 @@ interface Pair<Request, RequestInput, Response, ResponseInput> {
 
 export interface GroupRigOptions {
   readonly time?: FakeClock
-  /** Logs by partition; their number is that of `__consumer_offsets`. */
+  /** One log for each partition of `__consumer_offsets`. */
   readonly logs?: readonly ReplicatedLogDouble[]
   readonly configs?: Readonly<Record<string, string>>
   readonly topics?: ReadonlyMap<string, number>
@@ -39,20 +39,20 @@ export interface GroupRigOptions {
 }
 
 export class GroupRig {
-  /** Answered when the coordinator asks whether it knows all topics that there are. */
+  /** Stands in for `GroupMetadataPort.caughtUp`. */
   metadataCaughtUp: () => Promise<boolean> = () => Promise.resolve(true)
   hasController = true
   level = KNOWN_LEVELS.max
   /** Raise it after changing `topics` directly. */
   topicsVersion = 0
-  /** Of every group. */
+  /** Config overrides that apply to every group. */
   readonly groupConfigs = new Map<string, string>()
   readonly time: FakeClock
   readonly logs: readonly ReplicatedLogDouble[]
   readonly coordinator: GroupCoordinator
-  /** Partitions by topic. */
+  /** Partition counts by topic. */
   readonly topics: Map<string, number>
-  /** How often a topic was created anew under its name. */
+  /** How many times each topic name has been recreated. */
   readonly recreated = new Map<string, number>()
   clientId = 'client'
   #random = 1
@@ -104,7 +104,7 @@ export class GroupRig {
     return Buffer.from(name.padEnd(16, '.').slice(0, 16)).toString('base64url')
   }
 
-  /** Also tells the coordinator. */
+  /** Deletes the topic and notifies the coordinator. */
   deleteTopic(name: string): void {
     this.topics.delete(name)
     this.topicsVersion++
@@ -217,7 +217,7 @@ export class GroupRig {
     return results.map(({ errorCode }) => errorCode)
   }
 
-  /** Of one group and some partitions of each topic; the answer as text, such as `t-0 NONE`. */
+  /** Sends OffsetDelete for the given partitions, and returns the response as text, such as `t-0 NONE`. */
   async deleteOffsets(partitions: Readonly<Record<string, readonly number[]>>, groupId = 'g'): Promise<string> {
     const topics = Object.entries(partitions).map(([name, indexes]) => ({
       name,
@@ -235,20 +235,20 @@ export class GroupRig {
       .join(', ')
   }
 
-  /** Joins with a fresh id, as a client since KIP-394 does; resolves when the generation is formed. */
+  /** Requests a member id and joins with it (KIP-394). Resolves when the generation is formed. */
   async enter(input: Partial<RequestInputOf<typeof joinGroup>> = {}) {
     const { memberId } = await this.join(input)
     return this.join({ ...input, memberId })
   }
 
-  /** Lets the group form with these joins: passes the initial delay. */
+  /** Advances time past the initial rebalance delay, and awaits the joins. */
   async form<T>(...joins: Promise<T>[]): Promise<T[]> {
     await this.time.advance(6_100)
     return Promise.all(joins)
   }
 }
 
-/** Of the consumer protocol, version 0: topics, no user data. */
+/** Encodes a version 0 consumer protocol subscription without user data. */
 export function subscription(...topics: string[]): Uint8Array {
   const parts: Buffer[] = [Buffer.from([0, 0, 0, 0, 0, topics.length])]
   for (const topic of topics) parts.push(Buffer.from([0, topic.length]), Buffer.from(topic))

@@ -1,5 +1,5 @@
-// Group offsets are read by topic name, so they count only where the source's log has continued the copy since. A slow fetch may take
-// many rounds to confirm that, so each partition keeps the offsets that are waiting for it.
+// Group offsets are read by topic name, so they are valid only once a later fetch confirms that the source's log still continues the
+// copy. A slow fetch may take many rounds, so each partition keeps the offsets that await confirmation.
 
 import type { CommittedOfGroup } from '../../client/admin/all-offsets.ts'
 import { keyOf } from '../../client/partition-offsets.ts'
@@ -8,7 +8,7 @@ import type { PartitionCopy } from './partition-copy.ts'
 type Offset = CommittedOfGroup['topics'][number]['partitions'][number]
 
 interface Reading {
-  /** Monotonic: when the reading was complete. */
+  /** When the read finished, on the monotonic clock. */
   readonly readMs: number
   readonly offsets: readonly { readonly group: string; readonly offset: Offset }[]
 }
@@ -17,7 +17,7 @@ export class ConfirmedOffsets {
   readonly #waiting = new WeakMap<PartitionCopy, Reading>()
   readonly #confirmed = new WeakMap<PartitionCopy, Reading>()
 
-  /** Takes a new reading. Returns for each partition the newest confirmed offsets of the groups in it. */
+  /** Adds newly read offsets. Returns the groups with the newest confirmed offsets for each partition. */
   take(
     committed: readonly CommittedOfGroup[],
     readMs: number,
@@ -38,7 +38,7 @@ export class ConfirmedOffsets {
     return committed.map((of) => ({ ...of, topics: byGroup.get(of.group) ?? [] }))
   }
 
-  /** When the oldest of these partitions' confirmed offsets were read; -Infinity: one of them has none yet. */
+  /** Returns when the oldest of these partitions' confirmed offsets were read, or -Infinity if a partition has none yet. */
   asOfMs(partitions: readonly PartitionCopy[]): number {
     return partitions.reduce((min, copy) => Math.min(min, this.#confirmed.get(copy)?.readMs ?? -Infinity), Infinity)
   }

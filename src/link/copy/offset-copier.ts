@@ -15,15 +15,15 @@ import { commitLinkedOffsets } from '../../protocol/messages/link.ts'
 import { isOperatingError, type LinkOptions } from '../link-types.ts'
 import type { PartitionCopy } from './partition-copy.ts'
 
-/** Their requests are pipelined, which hides the round trips. */
+/** The number of groups copied concurrently. Their requests are pipelined to hide the round trips. */
 const GROUPS_AT_ONCE = 400
-/** Connections per coordinator. They are the copier's own, so that no report waits behind the groups. */
+/** Connections per coordinator. They are dedicated to the copier, so that progress reports do not queue behind offset commits. */
 const LANES = 4
 const OFFSETS_PER_REQUEST = 1_000
 /** Unchanged offsets are written again at this interval, so that they do not expire in the destination. */
 const REWRITE_MS = 600_000
 
-/** The errors of a group that has moved to the destination, whose own offsets count. */
+/** Errors that mean a group has moved to the destination, where its own offsets take precedence. */
 const MOVED: ReadonlyMap<number, string> = new Map([
   [ErrorCode.UNKNOWN_MEMBER_ID, 'it has active members in the destination'],
   [ErrorCode.NON_EMPTY_GROUP, 'it has active members in the destination'],
@@ -50,13 +50,13 @@ interface CopiedOffset {
 
 interface GroupCopy {
   readonly coordinator: Coordinator
-  /** What the destination is known to hold, and since when (monotonic). */
+  /** The offsets that the destination is known to hold, and since when (monotonic). */
   readonly written: WeakMap<PartitionCopy, CopiedOffset & { readonly atMs: number }>
-  /** Of the last round. */
+  /** The error codes of the last round. */
   errors: Set<number>
   /** Why the last round ended early. */
   failure?: string | undefined
-  /** It has members in the destination, and a lower offset there than in the source. */
+  /** True if the group has members in the destination, and a lower offset there than in the source. */
   isBehind?: boolean
 }
 
@@ -72,7 +72,7 @@ export class OffsetCopier {
     this.#lanes = Array.from({ length: LANES }, () => options.destination.openLane())
   }
 
-  /** Of the last round. `failed` are those of the skipped groups that have not moved to the destination. */
+  /** The result of the last round. `failed` lists the skipped groups that have not moved to the destination. */
   get outcome(): { copied: number; skipped: Map<string, string>; failed: Map<string, string> } {
     const [skipped, failed] = [new Map<string, string>(), new Map<string, string>()]
     for (const [groupId, { errors, failure, isBehind }] of this.#groups) {
@@ -87,8 +87,8 @@ export class OffsetCopier {
   }
 
   /**
-   * Writes the offsets that belong to these partitions. A group that fails for `timeoutMs` is left to `outcome`, and holds back no other.
-   * Throws RequestError.
+   * Writes the offsets that belong to these partitions. A group that fails for `timeoutMs` is reported in `outcome` and does not
+   * block the others. Throws RequestError.
    */
   async copy(
     committed: readonly CommittedOfGroup[],
@@ -197,7 +197,10 @@ export class OffsetCopier {
     return offsets.some(({ copy, offset }) => (here.get(keyOf(copy)) ?? -1) < offset)
   }
 
-  /** By `keyOf`. A share group does not record who set an offset, so the link compares before it writes. */
+  /**
+   * Returns the share group's start offsets by `keyOf`. A share group does not record who set an offset, so the link compares before
+   * it writes.
+   */
   async #startOffsets(
     groupId: string,
     { coordinator }: GroupCopy,

@@ -1,4 +1,4 @@
-// One partition under one generation of the link: what the reader fetches next, what the sender writes next, and how far the copy is.
+// The copy state of one partition in one link generation: what to fetch next, what to write next, and the progress so far.
 
 import type { Followed } from '../../backup/node-reader.ts'
 import { assert } from '../../base/assert.ts'
@@ -21,25 +21,25 @@ const GOALS_MAX = 16
 export class PartitionCopy implements Followed, Sendable {
   readonly owner: TopicCopy
   readonly topic: string
-  /** The source's. */
+  /** The topic's id in the source. */
   readonly topicId: string
   readonly partition: number
   readonly name: string
   queue: WriteQueue
   cursor: SourceCursor
-  /** The destination's leader has fenced earlier generations and reported its log end. */
+  /** True once the destination's leader has fenced earlier generations and reported its log end offset. */
   isOpen = false
   /** Why the source can't be read at the moment. */
   waitingFor: string | undefined
-  /** Why the destination has not taken its writes for a while. */
+  /** Set when the destination has been rejecting the partition's writes for a while, to the reason. */
   unwritable: string | undefined
   /** A refused write is not repeated before this time. */
   retryAtMs = -Infinity
-  /** When the source's log was last seen to continue the copy. */
+  /** When a fetch last confirmed that the source's log continues the copy. */
   confirmedMs = -Infinity
   /** Everything that the source acknowledged before this time is committed in the destination. */
   copiedUpToMs = -Infinity
-  /** Of the source, as last confirmed. */
+  /** The source's log start offset, as last confirmed. */
   sourceLogStart = 0
   #logStart = 0
   readonly #before: PartitionLink
@@ -64,13 +64,13 @@ export class PartitionCopy implements Followed, Sendable {
     return this.#stopped !== null
   }
 
-  /** A stopped partition still writes what it has read. */
+  /** Whether there is something to send to the destination. A stopped partition still writes what it has fetched. */
   get isReady(): boolean {
     if (this.owner.isDropped || this.owner.clock.monotonicMs() < this.retryAtMs) return false
     return !this.isOpen || this.queue.isReady || this.#logStart < Math.min(this.sourceLogStart, this.queue.end)
   }
 
-  /** Why it is not being copied, if that may pass. */
+  /** Why the partition is temporarily not being copied, or undefined. */
   get delay(): string | undefined {
     return this.unwritable ?? this.waitingFor
   }
@@ -132,7 +132,7 @@ export class PartitionCopy implements Followed, Sendable {
     return nowMs - (this.#failingSinceMs ??= nowMs)
   }
 
-  /** Every fetch has been refused, or has returned a corrupt batch, since then. */
+  /** Since when every fetch has been rejected or has returned a corrupt batch. */
   get failingSinceMs(): number | undefined {
     return this.#failingSinceMs
   }
@@ -144,7 +144,7 @@ export class PartitionCopy implements Followed, Sendable {
     return this.queue.cut(bytesMax, isWide ? undefined : withClampedMaxTimestamp)
   }
 
-  /** The destination's log has these bounds. Returns what has left the queue. */
+  /** Records the destination's log bounds after a write. Returns the bytes and records removed from the queue. */
   commit(log: { readonly logStart: number; readonly end: number }): { bytes: number; records: number } {
     const done = this.queue.commit(log.end)
     this.#logStart = log.logStart

@@ -1,18 +1,19 @@
-// Tells which partitions of a link have been unreadable or unwritable for longer than an election takes. Times are on the monotonic clock.
+// Detects which partitions of a link have been unreadable or unwritable for longer than an election takes. Times are on the monotonic
+// clock.
 
 import type { LinkOptions } from '../link-types.ts'
 import type { PartitionCopy } from './partition-copy.ts'
 
-/** An election takes less. */
+/** How long a partition may fail before it is reported. Longer than an election takes. */
 const FAILING_MS = 10_000
-/** For a source that neither responds nor is known to be down. */
+/** How long to wait before reporting a source that neither responds nor is known to be down. */
 const SILENT_MS = 60_000
 
 interface ReadState {
   readonly nowMs: number
-  /** False: the link does not ask for the partition. */
+  /** False if the link is not fetching the partition. */
   readonly isFetched: boolean
-  /** The rate limit or full queues delay all fetches. */
+  /** True while the rate limit or full queues delay all fetches. */
   readonly isThrottled: boolean
 }
 
@@ -35,7 +36,7 @@ export class PartitionHealth {
     this.#writeFailures.set(partition, { sinceMs, reason })
   }
 
-  /** Whether its last write failed, or could not be sent. */
+  /** Whether the partition's last write failed or could not be sent. */
   isWriteFailing(partition: PartitionCopy, nowMs: number): boolean {
     const leader = this.#clusters.destination.leaderOf(partition.topic, partition.partition)
     if (partition.isReady && leader === undefined) this.refused(partition, 'it has no leader', nowMs)

@@ -19,7 +19,7 @@ import type { TopicCopy } from './topic-copy.ts'
 import { TransferSize } from './transfer-size.ts'
 
 const MIB = 1024 * 1024
-/** Fetching pauses above this. Each broker of the source may add one response. */
+/** Fetching pauses above this many queued bytes. Each source broker may still add one response. */
 const QUEUED_BYTES_MAX = 32 * MIB
 /** The queues of partitions that can't be written count against this limit instead. Fetching pauses above it too. */
 const PARKED_BYTES_MAX = 256 * MIB
@@ -27,13 +27,13 @@ const FETCH_BYTES_MAX = 8 * MIB
 const PARTITION_BYTES = 2 * MIB
 const FETCH_WAIT_MS = 100
 const LOG_INTERVAL_MS = 60_000
-/** Before a write is repeated that the destination has refused for a lasting reason. */
+/** The delay before retrying a write that the destination rejected with a non-retriable error. */
 const REFUSED_RETRY_MS = 5_000
 
 type Result = ResponseOf<typeof writeLinked>['results'][number]
 
 interface CopierEvents {
-  /** Something must be stored in the destination's metadata soon. */
+  /** Called when progress must be stored in the destination's metadata soon. */
   reportDue(): void
   /** An error that no retry can fix. */
   failed(error: unknown): void
@@ -43,7 +43,7 @@ const queuedBytesOf = (partitions: readonly PartitionCopy[]): number =>
   partitions.reduce((sum, { queue }) => sum + queue.bytes, 0)
 
 export class RecordCopier {
-  /** By name. */
+  /** The topics being copied, by name. */
   readonly topics = new Map<string, TopicCopy>()
   readonly copied = { bytes: 0, records: 0 }
   readonly #options: LinkOptions
@@ -57,11 +57,11 @@ export class RecordCopier {
   readonly #writeSize = new TransferSize(2 * PARTITION_BYTES)
   /** Partitions that are not fetched until the destination takes a write again. */
   readonly #parked = new Set<PartitionCopy>()
-  /** Of the partitions that are not parked. */
+  /** The bytes queued in partitions that are not parked. */
   #queuedBytes = 0
   /** Requests in flight that carry records of partitions whose last write succeeded. */
   #writes = 0
-  /** Monotonic: when the rate limit has paid for all that was fetched. */
+  /** The monotonic time at which the bytes fetched so far are within the rate limit again. */
   #paidUntilMs = -Infinity
   #isClosed = false
 
@@ -171,13 +171,13 @@ export class RecordCopier {
     this.#events.reportDue()
   }
 
-  /** The reason is shown until a fetch succeeds. */
+  /** Marks the topic's partitions as unreadable. The reason is shown until a fetch succeeds. */
   waitFor(topic: string, reason: string): void {
     for (const partition of this.topics.get(topic)?.partitions ?? []) partition.waitingFor = reason
     this.#quietLog.warn("a topic of the source can't be read", { topic, reason })
   }
 
-  /** Takes the partition's next step. */
+  /** Advances the partition: stops it on a problem, requests a report if it is blocked, and wakes the sender. */
   wake(partition: PartitionCopy): void {
     const { cursor, queue } = partition
     if (cursor.problem !== undefined) this.stop(partition, cursor.problem)
@@ -240,10 +240,13 @@ export class RecordCopier {
     if (!partition.isStopped) this.#follower.add(partition)
   }
 
-  /** A queue can only be discarded with its generation. The next one reads a partition when its leader has responded. */
+  /**
+   * Bounds the parked bytes by dropping the topic with the most. A queue can only be discarded with its generation, and the next
+   * generation fetches a partition only once its destination leader has responded.
+   */
   #limitParked(): void {
     if (!this.#isParkedFull) return
-    // Only once the reason has been reported, which also outlasts an election.
+    // Consider only partitions already reported as unwritable, which means they have failed for longer than an election.
     const stuck = [...this.#parked].filter(({ unwritable }) => unwritable !== undefined)
     const [largest] = [...Map.groupBy(stuck, ({ owner }) => owner)].toSorted(
       ([, a], [, b]) => queuedBytesOf(b) - queuedBytesOf(a),
@@ -271,7 +274,7 @@ export class RecordCopier {
       partition.open(result.end)
       if (!partition.isStopped) this.#follower.add(partition)
     }
-    // Only after the destination has lost metadata can two processes hold one generation.
+    // Another process wrote under this generation, which is possible only after the destination has lost metadata.
     if (result.end > partition.queue.next) {
       this.drop(partition.owner)
       return true
@@ -288,7 +291,7 @@ export class RecordCopier {
 
   #refused(partition: PartitionCopy, result: Result | undefined): boolean {
     const code = result?.errorCode ?? ErrorCode.REQUEST_TIMED_OUT
-    // Out of range: the destination has accepted a loss. The next generation continues at its new log end.
+    // OFFSET_OUT_OF_RANGE means that the destination has accepted data loss. The next generation continues at its new log end.
     if (code === ErrorCode.FENCED_STATE_EPOCH || code === ErrorCode.OFFSET_OUT_OF_RANGE) {
       this.drop(partition.owner)
       return true

@@ -24,7 +24,10 @@ export interface ScannedBatches {
   readonly problem?: string | undefined
 }
 
-/** `end`: everything below it was read before. A truncated last batch is left out. Throws BadBatchError. */
+/**
+ * Splits fetched batches into runs by leader epoch. Offsets below `end` were read before. A truncated last batch is left out. Throws
+ * BadBatchError.
+ */
 export function scanFetched(bytes: Uint8Array, end: number): ScannedBatches {
   const runs: { -readonly [K in keyof EpochRun]: EpochRun[K] }[] = []
   let runAt = 0

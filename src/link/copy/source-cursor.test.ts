@@ -1,4 +1,4 @@
-// Responses that only Apache Kafka gives, and the order in which epochs and batches are written.
+// Tests responses that only Apache Kafka sends, and the order in which epochs and batches are written.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -54,7 +54,7 @@ test('records that one leader has deleted are read from a leader that still has 
   assert.deepEqual([cursor.position.offset, cursor.missed], [10, 0])
 })
 
-test('a replaced leader with a shorter log does not stop the partition, but a new one does', () => {
+test('a deposed leader with a shorter log does not stop the partition, but a new leader with one does', () => {
   const { cursor } = resumed()
   assert.deepEqual([cursor.outOfRange({ logStart: 0, epoch: 2 }, 0), cursor.problem], [false, undefined])
   cursor.outOfRange({ logStart: 0, epoch: 4 }, 0)

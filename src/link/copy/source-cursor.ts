@@ -1,8 +1,8 @@
-// The read position in one partition of the source. It fills the write queue for as long as the source's log continues the copy.
+// The read position in one partition of the source. It fills the write queue as long as the source's log continues the copy.
 //
-// The leader reports a truncation, because each fetch names the last epoch (KIP-320). A topic that was re-created can't be told by its
-// epochs, and old brokers fetch by name. So at the start, and with such a broker after every interruption, the cursor first fetches a batch
-// that it has copied, and compares it.
+// The leader reports a truncation, because each fetch names the last epoch (KIP-320). But epochs do not reveal a re-created topic,
+// and old brokers fetch by name. So at startup, and with such a broker after every interruption, the cursor first fetches a batch
+// that it has already copied (the anchor) and compares it.
 
 import type { BatchAnchor } from '../../base/topic-link.ts'
 import type { FetchedPlace, FetchPlace } from '../../client/consumer/fetch-session.ts'
@@ -15,7 +15,7 @@ import type { WriteQueue } from './write-queue.ts'
 
 /** A pause between two responses that counts as an interruption. */
 const PAUSE_MS = { withTopicId: 5_000, without: 1_000 }
-/** For this long, a leader whose epoch is below the copy's is taken for one that was replaced. */
+/** For this long, a leader whose epoch is below the copy's is assumed to be deposed. */
 const STALE_LEADER_MS = 20_000
 const NO_BYTES = new Uint8Array(0)
 
@@ -30,9 +30,9 @@ export class SourceCursor {
   problem: string | undefined
   /** Offsets that the source deleted before they were read. */
   missed = 0
-  /** As in `PartitionLink`. */
+  /** See `PartitionLink.mayLackTombstones`. */
   mayLackTombstones = false
-  /** Unread records may have waited longer than `delete.retention.ms`. */
+  /** True if unread records may have waited longer than `delete.retention.ms`. */
   isOverdue = false
   highWatermark = -1
   logStart = 0
@@ -61,13 +61,16 @@ export class SourceCursor {
     this.#heardMs = -Infinity
   }
 
-  /** A fetch returned no news. True if that confirms `highWatermark` and `logStart` as those of the copied log. */
+  /**
+   * Handles a fetch that returned nothing new. Returns true if it confirms that `highWatermark` and `logStart` belong to the copied
+   * log.
+   */
   idle(nowMs: number): boolean {
     if (nowMs - this.#heardMs <= this.#pauseMs) this.#heardMs = nowMs
     return this.#verifying === null && this.#skipTo === undefined && this.highWatermark >= 0
   }
 
-  /** Returns as `idle` does. Throws BadBatchError. */
+  /** Handles a fetch response. The result means the same as that of `idle`. Throws BadBatchError. */
   take(fetched: FetchedPlace, nowMs: number): boolean {
     if (fetched.isOther) {
       const from = Math.min(fetched.divergesAt ?? Infinity, this.#queue.next)
@@ -99,7 +102,7 @@ export class SourceCursor {
     return this.#enqueue(fetched)
   }
 
-  /** False: the leader may be stale, so another one should be looked for. */
+  /** Handles OFFSET_OUT_OF_RANGE. Returns false if the leader may be stale, so the caller should refresh its metadata. */
   outOfRange(leader: { readonly logStart: number; readonly epoch: number }, nowMs: number): boolean {
     const { next, lastEpoch } = this.#queue
     const isStale = leader.epoch >= 0 && leader.epoch < lastEpoch
@@ -122,7 +125,7 @@ export class SourceCursor {
 
   #verify({ bytes, highWatermark }: FetchedPlace, anchor: BatchAnchor): void {
     if (bytes.length < BATCH_HEADER_BYTES) {
-      // Otherwise the response had no room for this partition. A log that is too short fails the next fetch.
+      // With a higher watermark, the response merely had no space for this partition. A log that is too short fails the next fetch.
       if (highWatermark <= anchor.offset) this.#endVerification()
     } else if (matchesAnchor(bytes, anchor)) this.#endVerification()
     else {

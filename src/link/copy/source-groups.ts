@@ -1,4 +1,4 @@
-// Reads the offsets of all groups of the source for a command that needs the whole picture.
+// Reads the offsets of all groups in the source, for commands that need a complete list.
 
 import { allCommitted, type CommittedOfGroup } from '../../client/admin/all-offsets.ts'
 import { isTransient } from '../../client/client-error.ts'
@@ -8,7 +8,7 @@ import { unreadableReason } from './offset-copier.ts'
 
 export interface SourceGroups {
   readonly committed: CommittedOfGroup[]
-  /** The reasons by group id. */
+  /** Why each unreadable group could not be read, by group id. */
   readonly unreadable: ReadonlyMap<string, string>
 }
 

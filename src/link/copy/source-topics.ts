@@ -1,4 +1,4 @@
-// The source's topics, and whether they are the ones that were linked.
+// Lists the source's topics, and checks whether they are the ones that were linked.
 
 import { listTopics } from '../../client/admin/topics.ts'
 import type { Cluster, TopicInfo } from '../../client/cluster.ts'
@@ -9,13 +9,13 @@ import { LinkError, type LinkOptions } from '../link-types.ts'
 
 export interface SourceTopics {
   readonly clusterId: string
-  /** The chosen ones, by name. */
+  /** The topics that the link selects, by name. */
   readonly topics: ReadonlyMap<string, TopicInfo>
-  /** Chosen topics whose metadata came with an error, by name. */
+  /** Selected topics whose metadata came with an error, mapped to the reason. */
   readonly unreadable: ReadonlyMap<string, string>
 }
 
-/** An election takes less. */
+/** How long to wait for leaders. Longer than an election takes. */
 const ELECTION_MS = 10_000
 
 export const TOPIC_MISSING = 'the topic was deleted in the source, or is hidden by its ACLs'
@@ -43,7 +43,7 @@ export async function readSourceTopics(
   return { clusterId, topics: chosen, unreadable }
 }
 
-/** The chosen topics by name, once their partitions have leaders or an election would be over. Throws KafkaError, RequestError. */
+/** Lists the selected topics, waiting up to `ELECTION_MS` for all their partitions to have leaders. Throws KafkaError, RequestError. */
 export function listLedTopics(source: Cluster, includesTopic: (name: string) => boolean): Promise<TopicInfo[]> {
   const delay = { firstMs: 100, maxMs: 1_000, jitter: narrowJitter(source.env.random) }
   const isLed = ({ errorCode, partitions }: TopicInfo): boolean =>

@@ -19,7 +19,7 @@ export class LinkStateWriter {
   readonly #destination: Cluster
   readonly #copier: RecordCopier
   readonly #quietLog: QuietLog
-  /** As JSON: what the destination is known to hold. */
+  /** Each partition's state as the destination is known to hold it, in JSON. */
   readonly #stored = new WeakMap<PartitionCopy, string>()
   #last: Promise<unknown> = Promise.resolve()
 
@@ -37,7 +37,7 @@ export class LinkStateWriter {
     return 2 * this.intervalMs + LEASE_GRACE_MS
   }
 
-  /** A lease of 0 releases the topics. */
+  /** Stores the progress of all claimed topics and renews their lease. A lease of 0 releases them. */
   report(leaseMs = this.leaseMs): Promise<void> {
     return this.#inTurn(async () => {
       const topics = [...this.#copier.topics.values()]
@@ -60,7 +60,7 @@ export class LinkStateWriter {
       for (const topic of topics) {
         const refusal = refusals.get(topic.link.name)
         if (refusal === undefined) continue
-        // The next claim succeeds, or its refusal is reported for this topic.
+        // Drop the topic: the next claim either succeeds or reports why it was rejected.
         this.#copier.drop(topic)
         this.#quietLog.warn("the link could not store a topic's progress", { reason: refusal.message })
       }
@@ -73,7 +73,7 @@ export class LinkStateWriter {
     })
   }
 
-  /** Returns the refusals by topic name. */
+  /** Updates partition counts and configs. Returns the errors by topic name. */
   update(
     updates: ReadonlyMap<TopicCopy, Pick<AskedChange, 'partitionCount' | 'configs'>>,
   ): Promise<Map<string, KafkaError>> {
@@ -96,7 +96,7 @@ export class LinkStateWriter {
     return refusals
   }
 
-  /** The controller refuses a change that a later one has overtaken. */
+  /** Serializes requests, because the controller rejects a change that a later one has overtaken. */
   #inTurn<T>(action: () => Promise<T>): Promise<T> {
     const result = this.#last.then(action, action)
     this.#last = result

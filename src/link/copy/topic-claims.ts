@@ -6,14 +6,14 @@ import type { LinkedTopic } from '../link-types.ts'
 
 export class TopicClaims {
   readonly #clock: Clock
-  /** By topic id, the topics that this process has held: their last report, and when it was first seen (monotonic). */
+  /** For each topic that this process has held, by id: its last report, and when that was first seen (monotonic). */
   readonly #seen = new Map<string, { readonly report: string; readonly sinceMs: number }>()
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
-  /** For a topic that this process does not hold. */
+  /** Whether this process may now claim a topic that it does not hold. */
   isDue(link: LinkedTopic): boolean {
     const seen = this.#seen.get(link.topicId)
     if (seen === undefined || link.leaseMs === 0) return true

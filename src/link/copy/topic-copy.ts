@@ -1,4 +1,4 @@
-// One topic under the generation that this process has claimed.
+// The copy state of one topic in the generation that this process has claimed.
 
 import { unreportedPartition } from '../../base/topic-link.ts'
 import type { Clock } from '../../env/env.ts'
@@ -11,20 +11,20 @@ import { PartitionCopy } from './partition-copy.ts'
 const DELETE_RETENTION_MS = 86_400_000
 
 export class TopicCopy {
-  /** As it was right after the claim. */
+  /** The link state right after the claim. */
   readonly link: LinkedTopic
-  /** Differs from the stored one if the source has got topic ids since. */
+  /** Differs from the stored id if the source has since been upgraded to topic ids. */
   readonly sourceTopicId: string
   readonly clock: Clock
   readonly level: DestinationLevel
-  /** Monotonic: since when records may have waited for this process. */
+  /** The monotonic time since which source records may have been waiting to be copied. */
   readonly behindSinceMs: number
   readonly partitions: PartitionCopy[] = []
-  /** The last one that the destination accepted. */
+  /** The last plan that the destination accepted. */
   plan: TopicPlan | undefined
-  /** The source has partitions that the destination lacks. */
+  /** True if the source has partitions that the destination lacks. */
   lacksPartitions = false
-  /** The generation is over. */
+  /** True once this generation has ended. */
   isDropped = false
   deleteRetentionMs = DELETE_RETENTION_MS
   #sequence = 0
@@ -39,12 +39,12 @@ export class TopicCopy {
     this.behindSinceMs = clock.monotonicMs() - behindMs
   }
 
-  /** Takes from the source's configs what the record path needs. */
+  /** Reads the source's topic configs that the record path needs. */
   learn({ configs }: TopicPlan): void {
     this.deleteRetentionMs = Number(configs['delete.retention.ms'] ?? DELETE_RETENTION_MS)
   }
 
-  /** The lag of the slowest partition that has not stopped; -1: this process has not caught up yet. */
+  /** The lag of the slowest partition that has not stopped, or -1 if this process has not caught up yet. */
   get lagMs(): number {
     const running = this.partitions.filter(({ isStopped }) => !isStopped)
     if (running.length > 0 && !this.lacksPartitions) {

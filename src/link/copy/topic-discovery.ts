@@ -19,13 +19,13 @@ import { TopicClaims } from './topic-claims.ts'
 import { TopicCopy } from './topic-copy.ts'
 
 const PLAN_INTERVAL_MS = 10_000
-/** One broker's metadata may be stale, so a topic counts as gone after this many rounds in a row. */
+/** One broker's metadata may be stale, so a topic counts as deleted only after it is missing this many rounds in a row. */
 const GONE_ROUNDS = 3
 const EXISTS = 'a topic with this name exists in the destination and is not linked: delete it there, or exclude it'
 const STANDING_BY = 'another link or a promotion has taken it over; this link stands by'
 
 export interface DiscoveryOptions extends LinkOptions {
-  /** For a promotion: no topic is created, and a topic that another process takes is taken back. */
+  /** Set during a promotion: no topic is created, and a topic that another process claims is claimed back. */
   readonly isDraining?: boolean
 }
 
@@ -41,7 +41,7 @@ type Planned = readonly (readonly [TopicInfo, TopicPlan])[]
 export class TopicDiscovery {
   /** By topic name: why it is not copied, or why its partitions or configs are not. */
   readonly problems = new Map<string, string>()
-  /** Names. Such a topic is not linked again by this process if it is deleted in the destination. */
+  /** The names of promoted topics. This process does not link one again if it is deleted in the destination. */
   readonly promoted = new Set<string>()
   readonly #options: DiscoveryOptions
   readonly #copier: RecordCopier
@@ -64,17 +64,17 @@ export class TopicDiscovery {
     this.#claims = new TopicClaims(options.source.env.clock)
   }
 
-  /** The source's; undefined before it has responded. */
+  /** The source's cluster id, or undefined before its first response. */
   get clusterId(): string | undefined {
     return this.#clusterId
   }
 
-  /** Monotonic: when the configs of all topics were last read. */
+  /** When the configs of all topics were last read, on the monotonic clock. */
   get plannedMs(): number {
     return this.#plannedMs
   }
 
-  /** Another process has taken over all of its topics. */
+  /** True if another process has taken over all of this link's topics. */
   get isStandingBy(): boolean {
     return this.#copier.topics.size === 0 && [...this.problems.values()].includes(STANDING_BY)
   }
@@ -97,7 +97,7 @@ export class TopicDiscovery {
     )
   }
 
-  /** One round. Throws LinkError, KafkaError, RequestError. */
+  /** Runs one round of discovery. Throws LinkError, KafkaError, RequestError. */
   async reconcile(): Promise<void> {
     let links = await this.#readLinks()
     if (this.#completion.isComplete) return
@@ -133,7 +133,7 @@ export class TopicDiscovery {
     if (rounds < GONE_ROUNDS) return
     const hasId = topic.sourceTopicId !== ZERO_UUID
     if (info === undefined && hasId) return this.#copier.waitFor(topic.link.name, TOPIC_MISSING)
-    // The source has got topic ids, which the next generation uses.
+    // The source now has topic ids, so start a new generation that uses them.
     if (info !== undefined && !hasId) return this.#copier.drop(topic)
     for (const partition of topic.partitions) this.#copier.stop(partition, hasId ? TOPIC_RECREATED : TOPIC_MISSING)
   }
@@ -147,7 +147,7 @@ export class TopicDiscovery {
     return source
   }
 
-  /** Also drops the topics that this process has lost, and starts to copy added partitions. */
+  /** Reads the link states. Also drops the topics that this process has lost, and starts to copy added partitions. */
   async #readLinks(includePartitions = false): Promise<ReadonlyMap<string, LinkedTopic>> {
     const { destination, includesTopic } = this.#options
     const states = await readLinkStates(destination, { includePartitions })
@@ -171,7 +171,7 @@ export class TopicDiscovery {
     }
   }
 
-  /** A topic that was promoted from another source is one of the destination's own. */
+  /** Reports name conflicts with topics promoted from another source, which now belong to the destination. */
   #noteTaken(source: SourceTopics, links: ReadonlyMap<string, LinkedTopic>): void {
     for (const { name, phase, sourceClusterId } of links.values()) {
       const isOwn = phase !== LinkPhase.linked && sourceClusterId !== source.clusterId
@@ -246,7 +246,7 @@ export class TopicDiscovery {
       destination,
       due.map(({ name, topicId, generation }) => ({ ...claim, name, topicId, generation })),
     )
-    // Only now is the previous generation's state final.
+    // Read the state again, because the previous generation's state is final only after the claim.
     const claimed = await this.#readLinks(true)
     for (const { name, topicId, generation } of due) {
       const [link, info, refusal] = [claimed.get(name), source.topics.get(name), refusals.get(name)]
@@ -288,7 +288,7 @@ export class TopicDiscovery {
   }
 }
 
-/** Without an id, only its records show that the source's topic is the one that was linked. */
+/** Whether the source's topic is known to be the linked one. Without a topic id, only its records can confirm that. */
 function isRecognized({ link, partitions }: TopicCopy): boolean {
   return (
     link.sourceTopicId !== ZERO_UUID ||

@@ -10,7 +10,7 @@ const SLOW_MS = 4_000
 export class TransferSize {
   readonly #bytesMax: number
   #bytes = BYTES_FIRST
-  /** The transfer that has just ended. */
+  /** The most recently observed transfer. */
   #current = { askedMs: -Infinity, bytes: 0, isJudged: true }
 
   constructor(bytesMax: number) {
@@ -21,7 +21,7 @@ export class TransferSize {
     return Math.min(this.#bytes, this.#bytesMax)
   }
 
-  /** All or a part of the transfer whose request was sent at `askedMs`. */
+  /** Records all or part of the transfer whose request was sent at `askedMs`, and adjusts the size. */
   observe(bytes: number, askedMs: number, nowMs: number): void {
     if (askedMs === -Infinity) return
     if (askedMs !== this.#current.askedMs) this.#current = { askedMs, bytes: 0, isJudged: false }

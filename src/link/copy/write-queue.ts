@@ -12,7 +12,7 @@ interface Queued extends ReadPiece, Pick<EpochRun, 'records' | 'anchor'> {
   readonly epoch: SourceEpoch
 }
 
-/** What a queued run costs beside its bytes. */
+/** The memory that a queued run costs in addition to its bytes. */
 const RUN_OVERHEAD_BYTES = 256
 
 export class WriteQueue {
@@ -23,7 +23,7 @@ export class WriteQueue {
   #anchor: BatchAnchor | null
   #bytes = 0
 
-  /** What was stored ahead of `end` was never written, and the source may have other records there by now. */
+  /** Ignores epochs stored beyond `end`: their batches were never written, and the source may have other records there by now. */
   constructor(end: number, { epochs, anchor }: Pick<PartitionLink, 'epochs' | 'anchor'>) {
     this.#end = end
     this.#epochs = epochs.filter(({ startOffset }) => startOffset < end).slice(-1)
@@ -40,7 +40,7 @@ export class WriteQueue {
     return this.#queue.at(-1)?.piece.to ?? this.#end
   }
 
-  /** The source's epoch just below `next`; -1: not known. */
+  /** The source's leader epoch just below `next`, or -1 if unknown. */
   get lastEpoch(): number {
     return this.#epochs.at(-1)?.epoch ?? -1
   }
@@ -62,7 +62,7 @@ export class WriteQueue {
     return this.#queue.length > 0 && this.isStored(this.#queue[0]!.epoch)
   }
 
-  /** The next batch waits for a report. */
+  /** True if the next batch is waiting for a progress report to store its epoch. */
   get isBlocked(): boolean {
     return this.#queue.length > 0 && !this.isReady
   }
@@ -71,14 +71,14 @@ export class WriteQueue {
     return this.#stored.includes(epoch)
   }
 
-  /** `epochs`: an earlier value of `epochsToStore`. */
+  /** Marks epochs as stored in the destination's metadata. `epochs` is an earlier value of `epochsToStore`. */
   markStored(epochs: readonly SourceEpoch[]): void {
     this.#stored = epochs
   }
 
   push({ epoch, to, bytes, records, anchor }: EpochRun): void {
     assert(Number.isSafeInteger(to) && to >= this.next, 'a link queues batches out of order')
-    // The gap before a batch counts to the batch's epoch, which ends after the gap.
+    // A gap before a batch belongs to that batch's epoch, which ends after the gap.
     if (this.#epochs.at(-1)?.epoch !== epoch) this.#epochs.push({ epoch, startOffset: this.next })
     // Small runs of a partition that can't be written would each keep a whole response in memory.
     const isPinning = this.#queue.length > 2 && bytes.length < bytes.buffer.byteLength / 4
@@ -101,7 +101,7 @@ export class WriteQueue {
     return cut
   }
 
-  /** The destination has committed everything below `end`. Returns what has left the queue. */
+  /** Removes everything below `end`, which the destination has committed. Returns the bytes and records removed. */
   commit(end: number): { bytes: number; records: number } {
     const done = { bytes: 0, records: 0 }
     assert(end <= this.next, 'the destination has committed what the link has not read')

@@ -22,13 +22,13 @@ import { BadBatchError } from '../../records/read.ts'
 
 export interface StoredBatch {
   readonly bytes: Uint8Array
-  /** The offset after it, which compaction keeps. */
+  /** The offset after the batch, which compaction preserves. */
   readonly next: number
   readonly isAborted: boolean
 }
 
 /**
- * From the batch that holds `offset` to the last stable offset, without batches that have no records. Throws BadBatchError,
+ * Yields the batches from the one that contains `offset` up to the last stable offset, skipping empty ones. Throws BadBatchError,
  * KafkaError, RequestError.
  */
 export async function* storedBatches(
@@ -90,7 +90,7 @@ function fetchAt(
 
 const READS_AT_ONCE = 8
 
-/** A few at a time, which hides the round trips and bounds the memory. */
+/** Maps items with bounded concurrency, which hides round trips and limits memory use. */
 export async function mapConcurrently<Item, T>(
   items: readonly Item[],
   read: (item: Item) => Promise<T>,

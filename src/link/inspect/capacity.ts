@@ -14,8 +14,8 @@ interface Wanted {
 const gigabytes = (bytes: number): string => `${(bytes / 1e9).toFixed(1)} GB`
 
 /**
- * A warning if the disks are certainly too small, or a node is unavailable; nodes that share a disk count it twice. Throws KafkaError where
- * the partitions exceed a limit together, and RequestError.
+ * Returns a warning if the disks are certainly too small or a node is unavailable. A disk shared by nodes is counted twice. Throws
+ * KafkaError if the partitions together exceed a limit, and RequestError.
  */
 export async function checkCapacity(destination: Cluster, topics: readonly Wanted[]): Promise<string | undefined> {
   const [first] = topics

@@ -1,4 +1,4 @@
-// What a link would copy, and what would not work here. It writes to neither cluster.
+// A dry run of a link: reports what it would copy and what would not work in the destination. It writes to neither cluster.
 
 import { Level } from '../../base/format-level.ts'
 import { isLinked, isStoppedForGood } from '../../base/topic-link.ts'
@@ -26,7 +26,7 @@ import { checkCapacity } from './capacity.ts'
 import { unwritableGroups, unwritableTopics } from './permissions.ts'
 
 export interface Finding {
-  /** A problem keeps something from being linked; a warning names what will differ here. */
+  /** A problem prevents something from being linked. A warning names what will differ in the destination. */
   readonly severity: 'problem' | 'warning'
   readonly topic: string | null
   readonly message: string
@@ -35,15 +35,15 @@ export interface Finding {
 export interface CheckedTopic {
   readonly topic: string
   readonly partitions: number
-  /** Offsets, so markers and compacted records count. */
+  /** Counted in offsets, so transaction markers and compacted records are included. */
   readonly records: number
-  /** Of one replica, on the source's disks; null: the source does not tell. */
+  /** The size of one replica in the source, or null if the source does not report it. */
   readonly bytes: number | null
-  /** The overrides that the topic gets here. */
+  /** The config overrides that the topic gets in the destination. */
   readonly configs: TopicPlan['configs']
 }
 
-/** Runs a step whose refusal is a finding, and not the end of the check. */
+/** Runs a step, and reports a rejection as a finding instead of ending the check. */
 async function refusalOr<T>(step: Promise<T>, onRefusal: (message: string) => void): Promise<T | undefined> {
   try {
     return await step
@@ -163,7 +163,7 @@ export class LinkCheck {
     if (warning !== undefined) this.warn(warning)
   }
 
-  /** The topics of this cluster. */
+  /** Returns the destination's topic names, and reports those that conflict with the link. */
   async #existing(topics: readonly TopicInfo[]): Promise<ReadonlySet<string>> {
     const { destination, sourceClusterId } = this.#scope
     const states = await readLinkStates(destination)
@@ -186,7 +186,7 @@ export class LinkCheck {
     return existing
   }
 
-  /** Also reads the oldest batch of each partition, which shows an old record format or a missing Read ACL. */
+  /** Counts the topic's records. Also reads each partition's oldest batch, to detect an old record format or a missing Read ACL. */
   async #countRecords(topic: string, partitions: readonly TopicPartition[]): Promise<number> {
     const { source } = this.#scope
     const fail = (why: string): void => this.problem(`it can't be copied from the source: ${why}`, topic)
@@ -213,7 +213,7 @@ async function rangesOf(cluster: Cluster, partitions: readonly TopicPartition[])
   return partitions.map((one, i) => ({ ...one, start: starts[i]!.offset, end: ends[i]!.offset }))
 }
 
-/** Whether the source has taken over from this cluster, so that the link leads back. */
+/** Whether the source once took over from the destination, which makes this link a failback. */
 async function isFailBack({ source, destination }: Clusters): Promise<boolean> {
   if ((await source.anyConnection()).versionOf(describeLinksApi) === undefined) return false
   const { clusterId } = await destination.refresh([])
@@ -225,7 +225,10 @@ const FAIL_BACK =
   'the source once took over from this cluster; repeat here what was changed there since: passwords, delegation tokens, super.users, ' +
   'and broker and group configs'
 
-/** Warnings about clients that could not authenticate here, or only here. No Kafka API returns a password. */
+/**
+ * Returns warnings about users that could authenticate in only one of the clusters. No Kafka API returns passwords, so they are not
+ * copied.
+ */
 export async function userWarnings({ source, destination }: Clusters): Promise<string[]> {
   const warnings: string[] = []
   const unknown = (which: string) => (why: string) =>

@@ -11,9 +11,9 @@ import type { StoredBatch } from './batch-reader.ts'
 export type Batches = AsyncIterator<StoredBatch, undefined> | Iterator<StoredBatch, undefined>
 
 export interface Comparison {
-  /** Found equal on both sides, markers not counted. */
+  /** The number of records found equal on both sides, excluding transaction markers. */
   readonly records: number
-  /** The first one; null: there is none. */
+  /** The first difference, or null if there is none. */
   readonly difference: string | null
 }
 
@@ -48,7 +48,10 @@ export async function compareLogs(
   return { records: comparer.records, difference }
 }
 
-/** Compaction removes a tombstone only after the values that it deletes. */
+/**
+ * Finds a one-sided tombstone whose key still has an older value on the other side. Compaction removes a tombstone only after the
+ * values that it deletes.
+ */
 async function lostTombstone(
   open: () => readonly Batches[],
   tombstones: ReadonlyMap<string, LoneRecord>,
@@ -91,7 +94,7 @@ class Comparer {
   readonly #range: Range
   /** By the digest of their key: records on one side only that nothing has superseded yet. */
   readonly #unmatched = new Map<string, LoneRecord>()
-  /** Likewise; the other side may have expired them. */
+  /** Tombstones on one side only, keyed the same way. The other side may have expired them. */
   readonly loneTombstones = new Map<string, LoneRecord>()
 
   constructor(range: Range) {
@@ -157,7 +160,7 @@ function isSameBatch(original: Uint8Array, copy: Uint8Array): boolean {
   return crcAt(original, 0) === crc || crcAt(withClampedMaxTimestamp(original), 0) === crc
 }
 
-/** By offset. */
+/** Returns the batch's committed records from `start` on, by offset. */
 function committedIn(batch: StoredBatch | undefined, { start }: Range): Map<number, LogRecord> {
   if (batch === undefined || batch.isAborted || isControlAt(batch.bytes, 0)) return new Map()
   const records = [...recordsOf(batch.bytes, 0)].filter(({ offset }) => offset >= start)

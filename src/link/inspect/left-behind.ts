@@ -1,4 +1,4 @@
-// What the source has of the chosen topics that no promotion will bring here.
+// Finds data in the source's selected topics that no promotion will bring to the destination.
 
 import { isLinked } from '../../base/topic-link.ts'
 import { listTopics } from '../../client/admin/topics.ts'
@@ -11,7 +11,7 @@ import type { LinkScope } from '../metadata/scope.ts'
 
 export interface LeftBehind {
   readonly notLinked: readonly string[]
-  /** Those of `notLinked` whose clients would find another topic under the name. */
+  /** Topics in `notLinked` whose name belongs to a different topic in the destination. */
   readonly shadowed: readonly Obstacle[]
   /** Records beyond the copies of promoted topics. */
   readonly late: readonly Obstacle[]
@@ -30,7 +30,7 @@ export async function findLeftBehind({
   sourceClusterId,
 }: LinkScope): Promise<LeftBehind> {
   const existing = new Set((await listTopics(destination)).map(({ name }) => name))
-  // After the topics, so that one which the link creates meanwhile is not taken for another.
+  // Read the links after the topics, so that a topic the link creates in between is not mistaken for an unrelated one.
   const links = new Map((await describeLinks(destination)).map((link) => [link.name, link]))
   const chosen = (await listTopics(source)).filter(({ name, internal }) => !internal && includesTopic(name))
   const notLinked = chosen

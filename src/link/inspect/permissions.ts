@@ -11,7 +11,7 @@ import { mapConcurrently } from './batch-reader.ts'
 
 const GROUPS_AT_ONCE = 100
 
-/** Those that lack the Write ACL. Throws LinkError without Alter on the cluster, and the client's errors. */
+/** Returns the topics on which the user lacks the Write ACL. Throws LinkError without Alter on the cluster, and the client's errors. */
 export async function unwritableTopics(destination: Cluster, names: readonly string[]): Promise<string[]> {
   const refusals = await alterLinks(
     destination,
@@ -20,7 +20,7 @@ export async function unwritableTopics(destination: Cluster, names: readonly str
   return names.filter((name) => refusals.get(name)?.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
 }
 
-/** Those that lack the Read ACL. Throws the client's errors. */
+/** Returns the groups on which the user lacks the Read ACL. Throws the client's errors. */
 export async function unwritableGroups(destination: Cluster, groupIds: readonly string[]): Promise<string[]> {
   const offsets = [{ topicId: ZERO_UUID, partition: 0, generation: 0, offset: 0, metadata: null }]
   const isDenied = (groupId: string): Promise<boolean> =>

@@ -21,7 +21,7 @@ export interface VerifiedTopic {
   readonly equalRecords: number
   /** Offsets of the source that are not copied yet, or lie behind an open transaction. */
   readonly notCompared: number
-  /** The first difference of each partition, and its offsets beyond a promoted copy; partition null: of the whole topic. */
+  /** Each partition's first difference, and its source offsets beyond a promoted copy. A null partition means the whole topic. */
   readonly differences: readonly { readonly partition: number | null; readonly message: string }[]
 }
 
@@ -35,7 +35,7 @@ type VerifiedPartition = Comparison & { readonly notCompared: number; readonly l
 /** Retention may overtake a comparison, which then begins again. */
 const ATTEMPTS_MAX = 5
 
-/** Sorted by name. Throws LinkError and the client's errors. */
+/** Returns one result per topic, sorted by name. Throws LinkError and the client's errors. */
 export async function verifyLink(
   scope: LinkScope,
   onProgress: (done: number, total: number) => void,
@@ -112,7 +112,7 @@ async function verifyPartition(scope: LinkScope, subject: Subject): Promise<Veri
 }
 
 async function comparePartition({ source, destination }: LinkScope, subject: Subject): Promise<VerifiedPartition> {
-  // The copy first: its offsets never exceed those that the source has later.
+  // Read the copy's bounds first, so that they cannot exceed the source's, which are read later.
   const here = await boundsOf(destination, subject)
   const there = await boundsOf(source, subject)
   const isPromoted = !isLinked(subject.link)
@@ -143,7 +143,7 @@ async function comparePartition({ source, destination }: LinkScope, subject: Sub
 }
 
 async function boundsOf(cluster: Cluster, { topic, partition }: TopicPartition) {
-  // The end first, so that the last stable offset reflects every marker below it.
+  // Read the end offset first, so that the last stable offset reflects every marker below it.
   const [end] = await findOffsets(cluster, [{ topic, partition, at: 'end' }])
   const [[start], [stable]] = await Promise.all([
     findOffsets(cluster, [{ topic, partition, at: 'beginning' }]),

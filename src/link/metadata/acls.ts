@@ -35,7 +35,7 @@ const EVERY_ACL = {
   permission: ANYTHING,
 }
 
-/** Stored in the ledger. */
+/** The ACL's key in the ledger, so its format must not change. */
 const keyOf = (acl: AclBinding): string =>
   JSON.stringify([
     [acl.resourceType, acl.patternType, acl.resourceName],
@@ -61,7 +61,7 @@ const isOnOneTopic = (acl: AclBinding): boolean =>
 const covers = (acl: AclBinding, resourceName: string): boolean =>
   takesPattern({ resourceName, patternType: PatternType.match }, acl.patternType, acl.resourceName)
 
-/** Whether some resource falls under both. */
+/** Whether some resource matches both ACLs. */
 const overlap = (a: AclBinding, b: AclBinding): boolean =>
   a.resourceType === b.resourceType && (covers(a, b.resourceName) || covers(b, a.resourceName))
 
@@ -70,7 +70,7 @@ function whyMatchesNobody({ host, principal }: AclBinding): string | undefined {
   return /^(User|Token):/.test(principal) ? undefined : 'no client has this type of principal'
 }
 
-/** Undefined: the cluster has no authorizer. */
+/** Returns all ACLs, or undefined if the cluster has no authorizer. */
 export async function readAcls(cluster: Cluster): Promise<AclBinding[] | undefined> {
   try {
     return await findAcls(cluster, EVERY_ACL)
@@ -84,10 +84,10 @@ const ONLY_HERE =
   'it is only in this cluster, and stays in effect; if the source has revoked it, remove it with "chronik acl remove"'
 const HELD_BACK = "it would allow what an ACL that can't be copied restricts"
 
-/** What differs from the source. */
+/** Collects the ways in which the destination's ACLs differ from the source's. */
 class Differences {
   readonly problems: LinkProblem[] = []
-  /** The ACLs whose absence or presence here allows more than the source does. */
+  /** The ACLs whose absence or presence makes the destination allow more than the source does. */
   readonly unenforced: AclBinding[] = []
   refusal: string | undefined
 
@@ -101,7 +101,7 @@ class Differences {
     this.refusal ??= `ACL "${ruleText(acl)}": ${reason}`
   }
 
-  /** Those of the grants that overlap no failed restriction. */
+  /** Returns the grants that overlap no failed restriction, and reports the others. */
   safe(grants: readonly AclBinding[]): AclBinding[] {
     return grants.filter((acl) => {
       const isSafe = !this.unenforced.some((other) => mayOverlap(acl, other))
@@ -111,7 +111,7 @@ class Differences {
   }
 }
 
-/** An ACL with a pattern type that is unknown here may cover any name. */
+/** An ACL with an unknown pattern type may cover any name. */
 const mayOverlap = (acl: AclBinding, other: AclBinding): boolean =>
   other.patternType === PatternType.literal || other.patternType === PatternType.prefixed
     ? overlap(acl, other)
@@ -181,7 +181,7 @@ const add: SendItems<AclBinding> = async (connection, acls) =>
 const remove: SendItems<AclBinding> = async (connection, acls) =>
   (await connection.request(deleteAcls, () => ({ filters: acls.map(asFilter) }))).filterResults
 
-/** Returns the ACLs that it has added or removed. */
+/** Applies the changes. Returns the ACLs that were added or removed. */
 async function apply(
   cluster: Cluster,
   { added, removed }: Record<'added' | 'removed', readonly AclBinding[]>,
@@ -195,7 +195,7 @@ async function apply(
     }
     return acls.filter((acl) => !refused.has(acl))
   }
-  // In this order, no request is allowed meanwhile that both the old and the new ACLs deny.
+  // This order ensures that no intermediate state allows a request that both the old and the new ACLs deny.
   return [
     ...(await change(add, added.filter(isDeny))),
     ...(await change(add, differences.safe(added.filter(isAllow)))),
@@ -204,7 +204,10 @@ async function apply(
   ]
 }
 
-/** The changes that could affect applications which have moved here, and those that would grant too much without them. */
+/**
+ * Returns the changes to withhold after a promotion: those that could affect applications which have moved to the destination, and
+ * grants that would allow too much without them.
+ */
 function withheldOf(
   { missing, revoked }: Record<'missing' | 'revoked', readonly AclBinding[]>,
   promoted: readonly string[],
@@ -232,7 +235,7 @@ function wantedOf(source: readonly AclBinding[], { includesTopic }: LinkScope, d
       else invalidAllows.set(acl, reason)
       return false
     }
-    // It is copied all the same, because allow.everyone.if.no.acl.found would open a resource without ACLs.
+    // Copy it anyway, because allow.everyone.if.no.acl.found would open a resource that has no ACLs.
     if (unmatched !== undefined) differences.note('warning', acl, `it allows nobody here: ${unmatched}`)
     if (isWriteFence(acl)) differences.note('warning', acl, 'not copied: it would stop the producers here too')
     return !isWriteFence(acl)

@@ -13,10 +13,10 @@ interface ItemResult {
   readonly errorMessage: string | null
 }
 
-/** Returns a result for each item, in their order. It must be safe to repeat. */
+/** Sends one request and returns a result for each item, in order. Must be idempotent. */
 export type SendItems<Item> = (to: BrokerConnection, items: readonly Item[]) => Promise<readonly ItemResult[]>
 
-/** Returns the reasons of the refused items. Throws KafkaError if the cluster is unavailable or denies the request, and RequestError. */
+/** Returns why each rejected item was rejected. Throws KafkaError if the cluster is unavailable or denies the request, and RequestError. */
 export async function changeInBatches<Item>(
   cluster: Cluster,
   items: readonly Item[],

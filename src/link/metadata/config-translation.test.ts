@@ -15,7 +15,7 @@ function translate(source: ConfigOrigin, configs: Texts, broker: Texts = {}, has
   return translation
 }
 
-test('an inherited value becomes an override where any node here would use another', () => {
+test('an inherited value becomes an override if any destination node has a different default', () => {
   const week = { 'retention.ms': '604800000' }
   assert.deepEqual(translate('built in', week).configs, {})
   assert.deepEqual(translate('built in', week, { 'log.retention.hours': '1' }).configs, week)
@@ -25,7 +25,7 @@ test('an inherited value becomes an override where any node here would use anoth
   assert.deepEqual(translate('built in', { 'min.insync.replicas': '1' }, { 'min.insync.replicas': '2' }).configs, {})
 })
 
-test('configs that do not apply are named if somebody set them', () => {
+test('configs that do not apply are reported if they were set explicitly', () => {
   const foreign = { 'unclean.leader.election.enable': 'true', 'vendor.x': '1', 'segment.bytes': '14' }
   const { configs, dropped } = translate('topic', { ...foreign, 'leader.replication.throttled.replicas': '0:1' })
   assert.deepEqual([configs, dropped.map((text) => text.split('=')[0])], [{}, Object.keys(foreign)])
@@ -33,13 +33,13 @@ test('configs that do not apply are named if somebody set them', () => {
   assert.throws(() => translate('topic', { 'message.format.version': '0.10.2-IV0' }), /older than 0\.11/)
 })
 
-test('the old timestamp limit fills in for the new ones', () => {
+test('the old timestamp limit is used for the new ones that are unset', () => {
   const [before, after] = ['message.timestamp.before.max.ms', 'message.timestamp.after.max.ms'] as const
   const given = { 'message.timestamp.difference.max.ms': '5', [before]: LONG_MAX_TEXT, [after]: '7' }
   assert.deepEqual(translate('topic', given).configs, { [before]: '5', [after]: '7' })
 })
 
-test('tiering is kept only where there is tiered storage', () => {
+test('tiering is kept only if the destination has tiered storage', () => {
   const tiered = { 'remote.storage.enable': 'true', 'local.retention.ms': '1000' }
   assert.deepEqual(translate('topic', tiered, {}, true), { configs: tiered, dropped: [] })
   const { configs, dropped } = translate('topic', tiered)

@@ -1,4 +1,4 @@
-// Which configs a linked topic needs here to behave as it does in the source.
+// Computes the configs that a linked topic needs in the destination to behave as it does in the source.
 
 import type { TopicDefaults } from '../../backup/topic-defaults.ts'
 import { LONG_MAX_TEXT } from '../../base/config/definition.ts'
@@ -10,21 +10,21 @@ import type { ConfigEntry } from '../../client/admin/configs.ts'
 type Entry = Pick<ConfigEntry, 'name' | 'value' | 'source'>
 
 export interface DestinationSettings {
-  /** Of each node: the defaults that decide which records are deleted or refused. */
+  /** Each node's defaults for the configs that decide which records are deleted or rejected. */
   readonly defaults: readonly TopicDefaults[]
   readonly hasTieredStorage: boolean
 }
 
 export interface Translation {
   readonly configs: Readonly<Record<string, string>>
-  /** Configs that somebody set in the source and that do not apply here, each with the reason. */
+  /** Configs set explicitly in the source that do not apply in the destination, each with the reason. */
   readonly dropped: readonly string[]
 }
 
 /** Kafka 3.6 split it into a limit for the past and one for the future (KIP-937). */
 const TIMESTAMP_DIFFERENCE = 'message.timestamp.difference.max.ms'
 const TIMESTAMP_LIMITS = ['message.timestamp.before.max.ms', 'message.timestamp.after.max.ms']
-/** They name the source's brokers, or concern record formats that no linked topic has. */
+/** Configs that name the source's brokers, or concern record formats that no linked topic has. */
 const SOURCE_ONLY = /\.throttled\.replicas$|^chronik\.|^message\.(format\.version|downconversion\.enable)$/
 const TIERING = /^(remote|local\.retention)\./
 
@@ -35,7 +35,7 @@ export const usesTiering = (entries: readonly Entry[]): boolean => valueIn(entri
 export const isCompacted = (entries: readonly Entry[]): boolean =>
   valueIn(entries, 'cleanup.policy')?.includes('compact') === true
 
-/** `entries`: the topic's effective configs in the source. A text says why the topic can't be linked. */
+/** `entries` are the topic's effective configs in the source. Returns a string with the reason if the topic cannot be linked. */
 export function translateConfigs(entries: readonly Entry[], destination: DestinationSettings): Translation | string {
   const format = valueIn(entries, 'message.format.version') ?? ''
   if (/^0\.(8|9|10)\./.test(format)) {
@@ -67,10 +67,10 @@ function refusalOf(name: string, value: string): string | undefined {
   return parsed.ok ? definition.refuse(parsed.value) : parsed.message
 }
 
-/** Whether a value that the topic inherits from the source's brokers becomes an override here. */
+/** Whether a value that the topic inherits from the source's brokers must become an override in the destination. */
 function mustPin({ name, value, source }: Entry, { defaults }: DestinationSettings): boolean {
   const ofNodes = defaults.flatMap((node) => node.get(name) ?? [])
-  // Kafka's own tuning does not override this cluster's.
+  // Kafka's built-in tuning defaults do not override the destination's.
   if (ofNodes.length === 0 && source === 'built in') return false
   if (name === 'min.insync.replicas') return ofNodes.some((here) => Number(value) > Number(here))
   return [definitionOf(topicConfigs, name)?.defaultText, ...ofNodes].some((here) => here !== value)

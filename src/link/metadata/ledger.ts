@@ -72,7 +72,7 @@ export class Ledger {
       describeTopics(this.#cluster, [LINK_LEDGER_TOPIC]),
     )
     if (!this.#exists) return
-    // Only an established leader answers this, so the fetches see every acknowledged record.
+    // Only an established leader answers ListOffsets, so the fetches that follow see every acknowledged record.
     await findOffsets(this.#cluster, [{ ...PARTITION, at: 'end' }])
     for await (const { bytes } of storedBatches(this.#cluster, PARTITION, 0)) {
       for (const record of recordsOf(bytes, 0)) {

@@ -53,7 +53,7 @@ async function readQuotas(cluster: Cluster, which: string): Promise<Map<string, 
 const ONLY_HERE =
   'it is only in this cluster, and stays in effect; if the source has removed it, remove it with "chronik quota remove"'
 
-/** A quota that can't be copied holds back no other. Throws LinkError and the client's errors. */
+/** A quota that cannot be copied does not block the others. Throws LinkError and the client's errors. */
 export async function syncQuotas(scope: LinkScope, options: SyncOptions): Promise<SyncResult> {
   const { destination } = scope
   const { dryRun, namesPending = false } = options
@@ -91,7 +91,7 @@ export async function syncQuotas(scope: LinkScope, options: SyncOptions): Promis
   const kept = await alter(destination, removed, { remove: true, validateOnly: dryRun })
   for (const [quota, reason] of [...unset, ...kept]) note('error', quota, reason)
   if (!dryRun && isFollowed) {
-    // A value that could not be replaced stays the link's.
+    // A value that could not be replaced remains owned by the link.
     const replaced = new Set([...changed, ...removed].filter((one) => !unset.has(one) && !kept.has(one)).map(keyOf))
     const staying = [...present.values()].filter((one) => !replaced.has(keyOf(one)))
     await ledger.keepOnly([...source.values(), ...staying].map(itemOf))
@@ -99,14 +99,14 @@ export async function syncQuotas(scope: LinkScope, options: SyncOptions): Promis
   return { count: source.size - leftOut - unset.size, problems }
 }
 
-/** Returns the reasons of the refused ones. */
+/** Sets or removes the quotas. Returns why each rejected one was rejected. */
 async function alter(
   cluster: Cluster,
   quotas: readonly Quota[],
   { remove, validateOnly }: Record<'remove' | 'validateOnly', boolean>,
 ): Promise<Map<Quota, string>> {
   const refused = new Map<Quota, string>()
-  // A request may name an entity only once, and its result is the entity's.
+  // One request per quota name, because a request may name an entity only once and has one result per entity.
   for (const same of Map.groupBy(quotas, ({ name }) => name).values()) {
     const sent = changeInBatches(cluster, same, async (connection, some) => {
       const entries = some.map(({ entity, name: key, value }) => ({

@@ -1,4 +1,4 @@
-// What the parts of a link that copy or inspect metadata are given.
+// Shared options and helpers for the parts of a link that copy or inspect metadata.
 
 import type { LinkProblem } from '../../base/link-report.ts'
 import { KafkaError } from '../../client/client-error.ts'
@@ -11,7 +11,7 @@ export interface LinkScope extends Clusters, Pick<LinkOptions, 'includesTopic' |
 }
 
 export interface SyncResult {
-  /** How many of the source's items are here afterwards. */
+  /** How many of the source's items the destination has after the sync. */
   readonly count: number
   /** What differs from the source, and why. */
   readonly problems: readonly LinkProblem[]
@@ -23,7 +23,7 @@ export interface SyncOptions {
   /** The topics of this source that are promoted, or being promoted. */
   readonly promoted: readonly string[]
   readonly dryRun: boolean
-  /** Names what a dry run would change as problems, because no real run will follow. */
+  /** Reports the changes that a dry run would make as problems, because no real run will follow. */
   readonly namesPending?: boolean
   /** Runs after both clusters were read, which may have taken long. If it throws, nothing changes. */
   readonly beforeChange?: () => Promise<void>

@@ -22,7 +22,10 @@ export class TopicPlanner {
     this.#clusters = clusters
   }
 
-  /** A text says why the topic can't be linked; a deleted topic is left out. Throws LinkError, KafkaError, RequestError. */
+  /**
+   * Returns a plan for each topic, or a string that says why it cannot be linked. Deleted topics are left out. Throws LinkError,
+   * KafkaError, RequestError.
+   */
   async plan(topics: readonly { readonly name: string }[]): Promise<Map<string, (TopicPlan & Translation) | string>> {
     const { source, destination } = this.#clusters
     const described = await configsOfTopics(
@@ -37,7 +40,7 @@ export class TopicPlanner {
     return new Map(
       Array.from(described, ([name, entries]) => {
         const translation = entries instanceof KafkaError ? unreadableReason(entries) : translateConfigs(entries, here)
-        // The source's replication factor means something else here: a Raft group of two survives no failure.
+        // Do not copy the source's replication factor: a Raft group of two tolerates no failure.
         return [name, typeof translation === 'string' ? translation : { ...translation, replicationFactor: -1 }]
       }),
     )
@@ -50,7 +53,7 @@ export class TopicPlanner {
       const read = retrying(destination, { timeoutMs: destination.requestTimeoutMs }, async () => {
         const { nodes } = await destination.refresh([])
         const asked = nodes.map((node) => readTopicDefaults(destination, node))
-        // A node that is down must not hold back the topics. The next reading includes it again.
+        // A node that is down must not block the topics. The next read includes it again.
         await Promise.any(asked).catch(() => Promise.all(asked))
         return (await Promise.allSettled(asked)).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []))
       })

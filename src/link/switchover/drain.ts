@@ -10,7 +10,7 @@ import { groupsFailure, type SourceSample, stoppedObstacle } from './source-watc
 
 const POLL_MS = 50
 const NOTIFY_MS = 2_000
-/** Without progress. It outlasts an election in either cluster. */
+/** The minimum time to wait without progress. Longer than an election in either cluster. */
 const TIMEOUT_MS_MIN = 15_000
 
 export class Drain {
@@ -38,7 +38,7 @@ export class Drain {
       const { partitions } = copier
       await this.copyOffsets(sample)
       await writer.report()
-      // A link that started meanwhile has fenced some of these writes.
+      // Repeat if a link that started meanwhile has fenced some of these writes.
       if (partitions.every(({ owner }) => !owner.isDropped)) return
     }
   }
@@ -65,7 +65,7 @@ export class Drain {
       const obstacles = ends.flatMap((end) => this.#obstacleOf(end) ?? [])
       if (obstacles.length === 0) return
       const final = obstacles.filter(({ kind }) => kind !== 'behind')
-      // The other partitions get a moment for their checks, so that one refusal names them all.
+      // Give the other partitions a moment to finish their checks, so that one error names all obstacles.
       if (final.length === obstacles.length || (final.length > 0 && waitedMs >= NOTIFY_MS))
         throw new PromotionRefused(final)
       const { bytes } = this.#run.copier.copied

@@ -15,7 +15,7 @@ import { isOperatingError, type LinkedTopic, type Promotion } from '../link-type
 
 export type Released = Pick<Promotion, 'promoted' | 'aborted' | 'unfinished'>
 
-/** By `keyOf`. */
+/** Log end offsets by `keyOf`. */
 type LogEnds = Map<string, number>
 
 interface Step {
@@ -33,11 +33,14 @@ const END_COPY: Step = {
 const SEAL: Step = {
   action: LinkAction.finishPromotion,
   seals: true,
-  // The log is shorter if this cluster has accepted a loss in between.
+  // The log is shorter if the destination has accepted data loss in between.
   stateAt: (end, before) => ({ ...before, end, copiedEnd: Math.min(before.copiedEnd, end) }),
 }
 
-/** A topic that is refused, or has an unavailable partition, does not hold back the others. Throws LinkError, KafkaError, RequestError. */
+/**
+ * Makes the topics writable. A topic that is rejected or has an unavailable partition does not block the others. Throws LinkError,
+ * KafkaError, RequestError.
+ */
 export async function releaseTopics(destination: Cluster, chosen: readonly LinkedTopic[]): Promise<Released> {
   const unfinished = new Map<string, string>()
   if (chosen.length === 0) return { promoted: [], aborted: [], unfinished }
@@ -108,7 +111,7 @@ async function change(
   return topics.filter(({ name }) => !refusals.has(name))
 }
 
-/** Fills `ends` as far as it gets, and `errors` with the last error code of other partitions. */
+/** Fills `ends` with the log end offsets that it can get, and `errors` with the last error code of the other partitions. */
 function findLogEnds(
   destination: Cluster,
   topics: readonly LinkedTopic[],
@@ -143,7 +146,7 @@ function findLogEnds(
     await Promise.allSettled(requests)
     if (ends.size > known) progressed()
     await Promise.all(requests)
-    // A partition that is refused for good must not end the wait for another one's election.
+    // Prefer a retriable error, so that one partition's permanent error does not end the wait for another's election.
     const codes = unanswered().map((one) => errors.get(keyOf(one)) ?? ErrorCode.UNKNOWN_SERVER_ERROR)
     const code = codes.find((one) => isRetriable(one)) ?? codes[0]
     if (code !== undefined) throw new KafkaError(code, 'log ends of linked partitions')

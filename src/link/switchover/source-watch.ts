@@ -22,7 +22,7 @@ import {
 import { mapConcurrently } from '../inspect/batch-reader.ts'
 import { type LinkedTopic, LinkError, type Obstacle, type PromoteOptions, PromotionRefused } from '../link-types.ts'
 
-/** What a round counts for at least. */
+/** Each sampling round counts as at least this long toward the timeout. */
 const PAUSE_MS_MIN = 100
 const GROUPS_AT_ONCE = 100
 
@@ -31,7 +31,7 @@ export interface SourceSample {
   readonly ends: readonly FoundOffset[]
   /** The last stable offsets, in the same order. */
   readonly stableEnds: readonly FoundOffset[]
-  /** Of the chosen groups in the watched topics. */
+  /** The offsets of the selected groups in the watched topics. */
   readonly committed: readonly CommittedOfGroup[]
 }
 
@@ -40,7 +40,7 @@ export class SourceWatch {
   readonly #options: PromoteOptions
   readonly #links: readonly LinkedTopic[]
 
-  /** `links`: at least one, all of the same source. */
+  /** `links` must not be empty, and must all have the same source. */
   constructor(options: PromoteOptions, links: readonly LinkedTopic[]) {
     this.#options = options
     this.#links = links
@@ -77,7 +77,7 @@ export class SourceWatch {
     return { ends, stableEnds, committed }
   }
 
-  /** Names every group whose offsets can't be read. */
+  /** Reads all groups' offsets. Throws an error that names every group whose offsets cannot be read. */
   async #committed(): Promise<CommittedOfGroup[]> {
     const { source } = this.#options
     const { committed, unreadable } = await readAllGroups(source, { requireStable: true })
@@ -85,7 +85,7 @@ export class SourceWatch {
     return committed
   }
 
-  /** What shows that the source was in use between two samples. */
+  /** Returns the signs that the source was in use between two samples. */
   compare(before: SourceSample, after: SourceSample): Obstacle[] {
     const obstacles: Obstacle[] = []
     const ends = new Map(before.ends.map((end) => [keyOf(end), end.offset]))
@@ -121,7 +121,10 @@ export class SourceWatch {
     return obstacles
   }
 
-  /** A member may commit less often than the source is sampled, and its group would then repeat records here. */
+  /**
+   * Finds groups that lag on partitions they still have assigned. A member may commit less often than the source is sampled, and its
+   * group would then repeat records in the destination.
+   */
   async #unfinishedReaders(sample: SourceSample): Promise<Obstacle[]> {
     const ends = new Map(sample.ends.map((end) => [keyOf(end), end.offset]))
     const behind = offsetsOf(sample).filter((one) => one.offset < (ends.get(keyOf(one)) ?? 0))
@@ -139,7 +142,7 @@ export class SourceWatch {
     return byGroup.flat()
   }
 
-  /** By `keyOf`. Empty for a group that is gone, or of a type that the client can't describe. */
+  /** Returns the group's assigned partitions by `keyOf`. Empty if the group is gone or of a type that the client cannot describe. */
   #assignedIn(group: string): Promise<Set<string>> {
     const { source } = this.#options
     return new Coordinator(source, group).call({ timeoutMs: source.requestTimeoutMs }, async (connection) => {
@@ -161,7 +164,7 @@ export class SourceWatch {
   }
 }
 
-/** `failed`: the reasons by group id. */
+/** Builds the error for groups whose offsets could not be copied. `failed` maps group ids to reasons. */
 export function groupsFailure(failed: ReadonlyMap<string, string>): LinkError {
   const lines = Array.from(
     Map.groupBy(failed, ([, reason]) => reason),
@@ -172,7 +175,7 @@ export function groupsFailure(failed: ReadonlyMap<string, string>): LinkError {
   return new LinkError([title, ...lines].join('\n'))
 }
 
-/** What no waiting removes, as far as the stored state and the source's metadata show it. */
+/** Returns the obstacles that waiting will not remove, as far as the stored state and the source's metadata show them. */
 export function lastingObstacles(link: LinkedTopic, { clusterId, topics, unreadable }: SourceTopics): Obstacle[] {
   const { name: topic, sourceClusterId } = link
   if (sourceClusterId !== clusterId) {
@@ -194,7 +197,7 @@ export function lastingObstacles(link: LinkedTopic, { clusterId, topics, unreada
   return [...link.partitions.values()].flatMap((state) => stoppedObstacle(topic, state) ?? [])
 }
 
-/** Undefined: the copy can still become equal to the source. */
+/** Returns undefined if the copy can still catch up with the source. */
 export function stoppedObstacle(topic: string, state: PartitionLink): Obstacle | undefined {
   const obstacle = { kind: 'stopped', topic, partition: state.index } as const
   if (isStoppedForGood(state)) return { ...obstacle, message: state.stopped! }

@@ -1,4 +1,4 @@
-// What every object store must do.
+// The contract test suite that every `ObjectStore` implementation must pass.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -12,7 +12,7 @@ import {
   PIECE_BYTES,
 } from '../object-store.ts'
 
-/** Gives the body an empty store whose lists have `CONTRACT_PAGE_OBJECTS` a page, and returns when the body has settled. */
+/** Runs `body` with an empty store that lists `CONTRACT_PAGE_OBJECTS` objects per page, and resolves when `body` has settled. */
 export type WithStore = (body: (store: ObjectStore) => Promise<void>) => Promise<void>
 
 export const CONTRACT_PAGE_OBJECTS = 10
@@ -60,7 +60,7 @@ function contentContract(check: Check): void {
       bytes: bytes.length,
       read: ({ from, to }) => {
         asked.push(to - from)
-        // Several chunks, none of which ends with the piece.
+        // Return several chunks, so that a chunk boundary falls inside the piece.
         const middle = from + Math.floor((to - from) / 3)
         return Promise.resolve([bytes.subarray(from, middle), bytes.subarray(middle, to)])
       },

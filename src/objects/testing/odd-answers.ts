@@ -1,10 +1,10 @@
-// Responses with a status of success that are none, and unusual responses to ranges: what real stores, and proxies before them, send.
+// Injects responses that real stores and their proxies send: failures with a success status, and unusual responses to range requests.
 
 import type { Prng } from '../../env/sim/prng.ts'
 import type { OutgoingAnswer } from '../../env/outgoing-http.ts'
 import type { TestS3, TestS3Request } from './test-s3.ts'
 
-/** Probabilities per request that the oddity applies to. A correct client gets through all of them while they are below 1. */
+/** The probability of each anomaly per applicable request. A correct client survives all of them while they are below 1. */
 export interface OddAnswers {
   /** CompleteMultipartUpload is not carried out. Its status is 200, and its body is empty, cut off or an error. */
   failedCompletion: number
@@ -12,9 +12,9 @@ export interface OddAnswers {
   droppedWrite: number
   /** The request is carried out, but the body of its response (XML or object) ends early, on a connection that closes normally. */
   shortBody: number
-  /** A range comes with status 200 and Content-Range, as from `rclone serve s3`. */
+  /** A range is returned with status 200 and Content-Range, as `rclone serve s3` does. */
   rangeAs200: number
-  /** Range is ignored, and the whole object comes. */
+  /** The Range header is ignored, and the whole object is returned. */
   ignoredRange: number
   /** A load balancer responds to a GET with an empty 404. */
   bare404: number
@@ -39,7 +39,7 @@ export const FAILED_COMPLETIONS: readonly string[] = [
 ]
 
 export function answerOddly(server: TestS3, request: TestS3Request, odds: OddAnswers, chance: Prng): OutgoingAnswer {
-  // An oddity that is switched off draws nothing, so that it leaves the course of other seeds alone.
+  // A disabled anomaly draws no random number, so it does not change the runs of existing seeds.
   const happens = (odd: keyof OddAnswers): boolean => odds[odd] > 0 && chance.chance(odds[odd])
   const { method, url } = request
   const key = decodeURIComponent(url.pathname).split('/').slice(2).join('/')

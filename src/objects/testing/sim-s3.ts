@@ -1,4 +1,4 @@
-// An S3 of a simulated world: all its nodes share the bucket, and the test decides what is wrong with it.
+// A simulated S3 service. All nodes share its bucket, and the test injects faults.
 
 import type { Env } from '../../env/env.ts'
 import { SIM_EPOCH_MS } from '../../env/sim/sim-clock.ts'
@@ -14,30 +14,30 @@ import { S3Store } from '../s3-store.ts'
 import { answerOddly, NO_ODD_ANSWERS, type OddAnswers } from './odd-answers.ts'
 import { S3Answer, type StoredObject, TestS3 } from './test-s3.ts'
 
-/** Probabilities of single requests, but where it says otherwise. A test changes them as it likes. */
+/** Numbers are probabilities per request unless stated otherwise. A test may change them at any time. */
 export interface SimS3Faults {
-  /** Nobody answers at all. */
+  /** The store never responds. */
   isDown: boolean
-  /** It takes no new objects. */
+  /** The store rejects new objects. */
   isFull: boolean
-  /** The store does not let anybody in: a person took the rights away. */
+  /** The store rejects every request with AccessDenied, as if permissions had been revoked. */
   isForbidden: boolean
   slowDown: number
   internalError: number
-  /** The request was carried out, and nobody hears of it. */
+  /** The request is executed, but its response is lost. */
   lostAnswer: number
-  /** The connection ends in the middle of the answer. */
+  /** The connection closes in the middle of the response. */
   cutAnswer: number
-  /** Each answer takes up to so long. */
+  /** The maximum random delay of each response. */
   slowMs: number
-  /** Lists tell what was there so long ago. */
+  /** Listings show the bucket as it was this long ago. */
   listLagMs: number
 }
 
 const KEYS = { accessKeyId: 'simulated', secretAccessKey: 'secret' }
 const PORT = 443
 
-/** What a node of the simulation is told to use it, as `s3`. */
+/** The configs with which a simulated node uses this store, at the host `s3`. */
 export const SIM_S3_CONFIGS = {
   'chronik.object.store': 's3://bucket',
   'chronik.s3.endpoint': 'https://s3',
@@ -64,10 +64,10 @@ export class SimS3 {
   readonly #name: string
   readonly #simulation: Simulation
   readonly #chance: Prng
-  /** What the lists of some moments told, oldest first. */
+  /** Earlier snapshots of the bucket for lagging listings, oldest first. */
   #past: { readonly atMs: number; readonly objects: ReadonlyMap<string, StoredObject> }[] = []
 
-  /** It answers as the host `name` of the simulation. */
+  /** Serves requests as the simulated host `name`. */
   constructor(simulation: Simulation, name = 's3') {
     this.#simulation = simulation
     this.#name = name
@@ -78,7 +78,7 @@ export class SimS3 {
     simulation.host(name).answerHttp(PORT, this.#answer)
   }
 
-  /** What a node with this env sees of the bucket. */
+  /** Returns a client of the bucket for the node with this env. */
   storeOf(env: Env, options: Partial<S3Options> = {}, keysFrom: (keys: S3Keys) => KeySource = fixedKeys): ObjectStore {
     const client = new S3Client(
       {
@@ -129,11 +129,11 @@ export class SimS3 {
     return undefined
   }
 
-  /** Before each request, since that may change something. */
+  /** Takes a snapshot of the bucket. Called before each request, since a request may change it. */
   #remember(): void {
     const atMs = this.#simulation.nowMs
     this.#past.push({ atMs, objects: new Map(this.server.objects) })
-    // The newest of those that are old enough stays.
+    // Keep the newest snapshot that is old enough.
     while ((this.#past[1]?.atMs ?? Infinity) <= atMs - this.faults.listLagMs) this.#past.shift()
   }
 

@@ -1,4 +1,4 @@
-// An S3 server for tests: it answers requests, however they come, checks what real ones check, and keeps its objects in memory.
+// An in-memory S3 server for tests. It is independent of the transport, and validates requests as real servers do.
 
 import { createHash } from 'node:crypto'
 import { crc32c } from '../../base/crc32c.ts'
@@ -11,7 +11,7 @@ import { elementOf, elementsOf } from '../s3-xml.ts'
 export interface TestS3Request {
   readonly method: string
   readonly url: URL
-  /** By lower-case name, with `host`. */
+  /** Keyed by lower-case name. Includes `host`. */
   readonly headers: Readonly<Record<string, string | undefined>>
   readonly body: Uint8Array
 }
@@ -21,16 +21,16 @@ export interface TestS3Options {
   readonly region: string
   readonly keys: S3Keys
   readonly nowMs: () => number
-  /** As Google's did for long; absent: it can. */
+  /** Rejects bulk deletion, as Google Cloud Storage did for a long time. */
   readonly cantDeleteTogether?: boolean
-  /** Lists go on by tokens alone; absent: also after a name. */
+  /** Ignores `start-after`, so that listings paginate only by continuation token. */
   readonly cantStartAfter?: boolean
 }
 
 export interface StoredObject {
   readonly bytes: Uint8Array
   readonly modifiedMs: number
-  /** That the request had and the store keeps. */
+  /** The request headers that are stored with the object. */
   readonly headers: Readonly<Record<string, string>>
 }
 
@@ -60,9 +60,9 @@ export class TestS3 {
   options: TestS3Options
   readonly objects = new Map<string, StoredObject>()
   readonly uploads = new Map<string, Upload>()
-  /** What was asked, such as `PUT a/b`, oldest first. */
+  /** The requests received, such as `PUT a/b`, oldest first. */
   readonly requests: string[] = []
-  /** What lists tell; a test may hold it back. */
+  /** The objects that listings show. A test may replace this to make them lag. */
   listed: () => ReadonlyMap<string, StoredObject> = () => this.objects
   #lastUpload = 0
 
@@ -232,7 +232,7 @@ export class TestS3 {
     if (!isRight) throw new S3Answer(400, 'BadDigest')
   }
 
-  /** Signs what came with the keys that it knows, and compares. */
+  /** Recomputes the request's signature with the server's keys, and compares the two. */
   #checkSignature({ method, url, headers, body }: TestS3Request): void {
     const { keys, region, nowMs } = this.options
     const told = headers['authorization'] ?? ''

@@ -1,5 +1,5 @@
-// Readers of a log that was compacted and trimmed: each answer has a record that is new to them, from whatever offset they ask, and so
-// they come to the end, however they count on. Many clients can't go on from an answer without records.
+// Reads from a compacted and trimmed log. From any offset, each response has a record that is new to the consumer, so it reaches the
+// end however it advances its position. Many clients cannot advance past a response without records.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -13,7 +13,7 @@ import { type FetchAnswer, readForFetch, type ReadableRecords } from '../fetch.t
 import { append, COMPACTION_NOW, Machine, seal, value } from '../testing/compactable.ts'
 import { at } from '../testing/asking.ts'
 
-/** As a leader that has committed everything below `highWatermark`. */
+/** Wraps the log as a leader that has committed everything below `highWatermark`. */
 function led(log: StoredLog, highWatermark = log.end.offset): ReadableRecords {
   const { logStart, localStart, epochs } = log
   return {
@@ -32,7 +32,7 @@ function led(log: StoredLog, highWatermark = log.end.offset): ReadableRecords {
   }
 }
 
-/** What the client makes of an answer: records from the offset on that it asked for. */
+/** The records that a client takes from a response: those at or after its fetch offset. */
 function read({ records }: FetchAnswer, from: number) {
   const offsets: number[] = []
   let behind = from
@@ -49,11 +49,11 @@ interface Reading {
   readonly log: StoredLog
   readonly from: number
   readonly maxBytes: number
-  /** Some go on behind the last record, others behind the last batch. */
+  /** Some clients continue after the last record, others after the last batch. */
   readonly goesOnBehind: 'record' | 'batch'
 }
 
-/** All offsets that a client is given until it is told to wait. */
+/** All offsets that a client receives until it is caught up. */
 async function readToEnd(machine: Machine, reading: Reading): Promise<number[]> {
   const { log, maxBytes, goesOnBehind } = reading
   const found: number[] = []
@@ -78,7 +78,7 @@ async function compact(machine: Machine, log: StoredLog): Promise<void> {
   assert.notEqual((await machine.do(compactOnce(log, options))).kind, 'interrupted')
 }
 
-test('from every offset, whatever was compacted and trimmed', async () => {
+test('a consumer reaches the end from every offset, whatever was compacted and trimmed', async () => {
   const entry = fc.record({
     key: fc.constantFrom('a', 'b', 'c'),
     value: fc.option(fc.string({ maxLength: 200 }), { nil: null }),
@@ -122,7 +122,7 @@ test('from every offset, whatever was compacted and trimmed', async () => {
   )
 })
 
-/** As the store has them, by their offsets. */
+/** The offsets of the records that the store still has. */
 async function kept(machine: Machine, log: StoredLog): Promise<number[]> {
   const found: number[] = []
   for (let from = log.logStart; from < log.end.offset;) {
@@ -139,7 +139,7 @@ async function kept(machine: Machine, log: StoredLog): Promise<number[]> {
   return found
 }
 
-test('where nothing is left up to the high watermark, the reader waits there', async () => {
+test('if no record is left below the high watermark, the consumer waits there', async () => {
   const machine = new Machine()
   const log = await machine.open()
   for (let i = 0; i < 12; i++) append(log, [{ key: 'k', value: value(i) }])
@@ -151,7 +151,7 @@ test('where nothing is left up to the high watermark, the reader waits there', a
   assert.deepEqual(answer.records, { chunks: [], bytes: 0, next: newest })
 })
 
-test('a log that was cut back below its high watermark is not searched for ever', async () => {
+test('a log that was truncated below its high watermark is not searched for ever', async () => {
   const machine = new Machine()
   const log = await machine.open()
   append(log, [{ key: 'k', value: value(1) }])

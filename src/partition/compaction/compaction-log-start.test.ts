@@ -1,4 +1,4 @@
-// What compaction leaves at the beginning of a log: it can be read, whatever lies below the log start, and goes with time.
+// The start of a compacted log stays readable whatever lies below the log start offset, and is subject to retention.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -25,7 +25,7 @@ test('a log that starts in a later epoch than its first segment is read from its
   assert.ok(read.next > log.logStart)
 })
 
-test('a first segment in which nothing stayed does not keep what is older than retention.ms', async () => {
+test('an emptied first segment does not block the deletion of records older than retention.ms', async () => {
   const machine = new Machine()
   const log = await machine.open()
   for (let i = 0; i < 12; i++) append(log, [{ key: 'k', value: value(i) }])

@@ -1,4 +1,4 @@
-// What a pass of compaction writes in the place of some segments: the batches that are left, and fillers for those that are not.
+// Writes the segment that a compaction pass produces: the retained batches, and empty filler batches in place of the removed ones.
 
 import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
 import { FILLER_OFFSETS_MAX, fillerBatch } from '../../records/filler.ts'
@@ -6,30 +6,30 @@ import { FILLER_OFFSETS_MAX, fillerBatch } from '../../records/filler.ts'
 const WRITE_BYTES = 256 * 1024
 export const NO_HORIZON = -1
 
-/** What compaction makes of a batch. */
+/** The result of compacting one batch. */
 export interface CompactedBatch {
   readonly base: Offset
   /** Inclusive. */
   readonly last: Offset
   readonly epoch: LeaderEpoch
-  /** Undefined: only its offsets are left. */
+  /** Undefined if the batch was removed, so that a filler must cover its offsets. */
   readonly bytes: Uint8Array | undefined
   readonly records: number
   readonly kept: number
-  /** 0 where no tombstone went. */
+  /** The offset after the last removed tombstone; 0 if none was removed. */
   readonly tombstonesRemovedBelow: Offset
-  /** When the tombstones that stay may go, or `NO_HORIZON`. */
+  /** When the retained tombstones may be removed, or `NO_HORIZON`. */
   readonly deleteHorizonMs: number
-  /** The batch did not say that before. */
+  /** True if this pass added the delete horizon to the batch. */
   readonly saysMore: boolean
 }
 
-/** Joins what comes out of the batches, fillers for what did not, and writes it in pieces. */
+/** Buffers the retained batches and the fillers between them, and writes them in chunks. */
 export class CompactionOutput {
   readonly #write: (bytes: Uint8Array) => Promise<void>
   #pieces: Uint8Array[] = []
   #pending = 0
-  /** Offsets up to `next` that no batch stands for yet. */
+  /** The current run of removed offsets, for which no filler has been written yet. */
   #run: { readonly from: Offset; to: Offset; epoch: LeaderEpoch } | undefined
   #next: Offset
   records = 0
@@ -45,7 +45,7 @@ export class CompactionOutput {
   }
 
   async add(batch: CompactedBatch): Promise<void> {
-    // Below the log start nothing is read any more.
+    // Batches below the log start are not read, so cover their offsets with a filler.
     if (batch.base > this.#next) this.#skip(this.#next, asOffset(batch.base - 1), batch.epoch)
     this.#next = asOffset(batch.last + 1)
     this.records += batch.records

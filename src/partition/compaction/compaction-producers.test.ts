@@ -1,4 +1,4 @@
-// Which batches keep their sequences where a compaction goes on that had no memory for all keys.
+// Which batches keep their sequences when a compaction resumes after running out of memory for keys.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import * as header from '../../records/batch-header.ts'
 import { compactOnce } from './compaction.ts'
 import { append, COMPACTION_NOW, Machine, seal, value } from '../testing/compactable.ts'
 
-test('the last batches of a producer keep their sequences where a compaction goes on behind some of them', async () => {
+test("a producer's last batches keep their sequences when compaction resumes after some of them", async () => {
   const machine = new Machine()
   const log = await machine.open()
   for (let i = 0; i < 7; i++) {

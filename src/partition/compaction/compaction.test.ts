@@ -1,5 +1,5 @@
-// Compaction over a real store: whatever was written, of each key the newest record stays, in its place, through restarts and
-// power cuts; and no value comes back from behind a tombstone.
+// Compaction on a real store. The newest record of each key stays at its offset, across restarts and power cuts, and a value that a
+// tombstone deleted never reappears.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -20,7 +20,7 @@ interface Found {
   readonly value: string | null
 }
 
-/** Everything, and that the batches leave no offset out. */
+/** Returns all records, and checks that the batches cover every offset. */
 async function contents(machine: Machine, log: StoredLog): Promise<Found[]> {
   const found: Found[] = []
   let next: number = log.logStart
@@ -62,7 +62,7 @@ function compact(
   )
 }
 
-test('of each key the newest record stays where it was', async () => {
+test('the newest record of each key stays at its offset', async () => {
   const machine = new Machine()
   const log = await machine.open()
   for (let i = 0; i < 20; i++) append(log, [{ key: `k${i % 3}`, value: value(i) }])
@@ -84,7 +84,7 @@ test('of each key the newest record stays where it was', async () => {
   assert.deepEqual(await contents(machine, await machine.open()), after)
 })
 
-test('an idle log, and what lies above the commit, is left alone', async () => {
+test('an idle log and uncommitted records are left alone', async () => {
   const machine = new Machine()
   const log = await machine.open()
   assert.deepEqual(await compact(machine, log), { kind: 'nothing' })
@@ -100,7 +100,7 @@ test('an idle log, and what lies above the commit, is left alone', async () => {
   assert.deepEqual(kept, [...Array(12).keys()].slice(sealed[1]!.endOffset - 1))
 })
 
-test('a tombstone ends older values, stays for delete.retention.ms, and is journaled when it goes', async () => {
+test('a tombstone deletes older values, stays for delete.retention.ms, and its removal is journaled', async () => {
   const machine = new Machine()
   const log = await machine.open()
   append(log, [{ key: 'old', value: value(1) }])
@@ -155,7 +155,7 @@ test('the last batches of a producer keep their sequences', async () => {
   assert.deepEqual(batches, [[0, -1, -1, 0], ...[2, 3, 4, 5, 6].map((sequence) => [sequence, 4, sequence, 0])])
 })
 
-test('fillers stay within one epoch, and below the log start one stands for everything', async () => {
+test('a filler stays within one epoch, and a single one covers everything below the log start', async () => {
   const machine = new Machine()
   const log = await machine.open()
   append(
@@ -185,7 +185,7 @@ test('fillers stay within one epoch, and below the log start one stands for ever
   ])
 })
 
-test('with little memory it takes more calls, and comes to the same', async () => {
+test('with little memory, compaction takes more passes and gives the same result', async () => {
   const machine = new Machine()
   const log = await machine.open()
   for (let i = 0; i < 60; i++) {
@@ -209,7 +209,7 @@ test('with little memory it takes more calls, and comes to the same', async () =
   assert.equal(after.filter(({ value: text }) => text !== null).length, wanted.size)
 })
 
-test('what is interrupted has done no harm', async () => {
+test('an interrupted compaction does no harm', async () => {
   const machine = new Machine()
   const log = await machine.open()
   for (let i = 0; i < 30; i++) append(log, [{ key: `k${i % 5}`, value: value(i) }])
@@ -268,7 +268,7 @@ test('a power cut at any step leaves each key its newest value, and no other', a
   }
 })
 
-test('any history comes to its latest values', async () => {
+test('any history compacts to its latest values', async () => {
   const entry = fc.record({
     key: fc.constantFrom('a', 'b', 'c', 'd'),
     value: fc.option(fc.string({ maxLength: 120 }), { nil: null }),
@@ -297,7 +297,7 @@ test('any history comes to its latest values', async () => {
   )
 })
 
-test('which records stay', () => {
+test('the rules for retaining a record', () => {
   const offsets = new KeyOffsets()
   offsets.set(Buffer.from('k'), asOffset(5))
   const newest = { offsets, lastOfProducer: new Map(), upTo: asOffset(10) }
@@ -316,7 +316,7 @@ test('which records stay', () => {
   assert.equal(fate(10, null, true), 'stays')
 })
 
-test('neighbours share a segment as long as they fit', () => {
+test('adjacent segments are merged as long as they fit in one', () => {
   const segment = (base: number, end: number, bytes: number) => ({
     baseOffset: asOffset(base),
     endOffset: asOffset(end),

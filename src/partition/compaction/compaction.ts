@@ -1,11 +1,11 @@
-// Log compaction: of each key only the newest record stays, offsets and order do not change (Kafka's documentation, "Log
-// compaction"; `LogCleaner`). Two passes over the sealed, committed segments: one finds the newest offset of each key, within
-// a bound of memory; the other writes the segments anew without what is outlived, oldest first, so that a tombstone never
-// goes before the values that it ended. What differs from Kafka:
+// Log compaction: keeps only the newest record of each key, preserving offsets and order (Kafka's documentation, "Log compaction";
+// `LogCleaner`). It scans the sealed, committed segments twice. The first scan finds the newest offset of each key, within a memory
+// limit. The second rewrites the segments without the superseded records, oldest first, so that a tombstone is never removed before
+// the values that it deleted. Differences from Kafka:
 //
-// - Each offset stays in a batch: where whole batches went, one filler without records stands for the run of them.
-// - While the cluster is at the first level of formats, a tombstone goes `delete.retention.ms` after its own timestamp, not after the
-//   pass that first met it (KIP-534).
+// - Every offset stays covered by a batch: one empty filler batch replaces each run of removed batches.
+// - At the first feature level, a tombstone is removed `delete.retention.ms` after its own timestamp, not after the pass that first
+//   saw it (KIP-534).
 //
 // `../transactions/cleaner.ts` has the rules for aborted records and markers.
 
@@ -30,26 +30,26 @@ import { type CompactedTransactions, TransactionCleaner } from '../transactions/
 export type CompactableLog = Pick<StoredLog, 'logStart' | 'localStart' | 'segments' | 'read' | 'rewriteSegments'>
 
 export interface CompactionOptions {
-  /** Nothing from here on is touched: the high watermark, or the last stable offset where that is lower. */
+  /** The exclusive end of compaction: the high watermark, or the last stable offset if that is lower. */
   readonly upTo: Offset
   /** Milliseconds since 1970. */
   readonly now: number
   readonly deleteRetentionMs: number
-  /** Batches may say when their tombstones go. Default: they may not. */
+  /** Whether batches may carry a delete horizon (KIP-534). Defaults to false. */
   readonly deleteHorizons?: boolean
-  /** segment.bytes: small segments become one as long as they are not larger together. */
+  /** segment.bytes. Small segments are merged up to this size. */
   readonly segmentBytes: number
-  /** Keys are looked at from here on: where the last call ended that had no memory for all of them. Default: the local start. */
+  /** Where the key scan starts: the end of a previous pass that ran out of memory. Defaults to the local log start. */
   readonly dirtyFrom?: Offset
-  /** Tombstones from here on stay. Default: none do for this reason. */
+  /** Tombstones at or above this offset are retained. Defaults to no such limit. */
   readonly tombstonesUpTo?: Offset
   /** Absent only for a log without transactional batches. */
   readonly transactions?: CompactedTransactions
-  /** For the keys of one call, roughly. */
+  /** The approximate memory limit for the keys of one pass. */
   readonly keyBytesMax?: number
-  /** Awaited after each piece of work (128 KiB that were read); the caller sets the pace. It may throw to end the call. */
+  /** Awaited after each 128 KiB read, so that the caller can throttle compaction. It may throw to abort the pass. */
   readonly pause?: () => Promise<void>
-  /** Asked before anything is replaced: false when the log is no longer the one that was read. */
+  /** Checked before segments are replaced. Returns false if the log has changed since it was read. */
   readonly isCurrent?: () => boolean
 }
 
@@ -58,7 +58,7 @@ export type CompactionResult =
   | { readonly kind: 'nothing' }
   | {
       readonly kind: 'compacted'
-      /** Keys were looked at up to here; below the sealed end when memory was short: go on from here. */
+      /** The end of the key scan. If memory ran out it is below `sealedTo`, and the next pass resumes here. */
       readonly cleanedTo: Offset
       /** End of the sealed segments that could be compacted. */
       readonly sealedTo: Offset
@@ -66,18 +66,18 @@ export type CompactionResult =
       readonly kept: number
       readonly bytesBefore: number
       readonly bytesAfter: number
-      /** When the last of the tombstones that are left may go; absent: none says so. */
+      /** When the last retained tombstone may be removed. Absent if none has a delete horizon. */
       readonly deleteHorizonMs?: number
-      /** The offsets of the abort markers that are left, ascending; absent: there are none. */
+      /** The offsets of the retained abort markers, ascending. Absent if there are none. */
       readonly abortsKept?: readonly Offset[]
     }
-  /** What was replaced until then stays so. */
+  /** Segments that were replaced before the interruption stay replaced. */
   | { readonly kind: 'interrupted'; readonly why: string }
 
 /** As Kafka's `log.cleaner.dedupe.buffer.size`: four million keys. */
 const KEY_BYTES_MAX = 128 * 1024 * 1024
 const READ_BYTES = 128 * 1024
-/** What is known of a producer. */
+/** The estimated memory per tracked producer. */
 const PRODUCER_BYTES = 128
 
 const NO_TRANSACTIONS: CompactedTransactions = {
@@ -93,7 +93,7 @@ interface Pass extends CompactionOptions {
   readonly cleaner: TransactionCleaner
 }
 
-/** Compacts what may be compacted, once. Rejects with what `pause` throws, and on batches that can't be read. */
+/** Runs one compaction pass. Rejects if `pause` throws or a batch cannot be decoded. */
 export async function compactOnce(log: CompactableLog, options: CompactionOptions): Promise<CompactionResult> {
   const sealed = log
     .segments()
@@ -131,31 +131,34 @@ export async function compactOnce(log: CompactableLog, options: CompactionOption
   }
 }
 
-/** Of each key the offset of its newest record, as far as it goes. */
+/** The result of the key scan: the offset of each key's newest record below `upTo`. */
 export interface NewestOffsets {
   readonly offsets: Pick<KeyOffsets, 'get'>
   /**
-   * Of each producer the base offsets of its last batches, as many as it may send again: they keep their sequences, even without
-   * records.
+   * Per producer, the base offsets of the last batches that it may still retry. These keep their sequences even if all their records
+   * are removed.
    */
   readonly lastOfProducer: ReadonlyMap<number, readonly Offset[]>
   /** Exclusive. */
   readonly upTo: Offset
 }
 
-/** `expired`: a tombstone that nothing outlives goes. `tombstones.upTo` bounds which of them may. */
+/**
+ * Decides whether a record is retained. `outlived` means superseded by a newer record. `expired` is a tombstone that is its key's
+ * newest record, and is old enough and below `tombstones.upTo`.
+ */
 export function fateOf(
   record: FilterRecord,
   newest: NewestOffsets,
   tombstones: { readonly upTo: Offset; readonly before: number },
 ): 'stays' | 'outlived' | 'expired' {
   if (record.offset >= newest.upTo) return 'stays'
-  // As in Kafka: a record without a key has no place in a compacted log.
+  // As in Kafka, records without a key are removed.
   if (record.key === null) return 'outlived'
   const latest = newest.offsets.get(record.key)
   if (latest !== undefined && record.offset < latest) return 'outlived'
   if (record.hasValue) return 'stays'
-  // One that this pass does not know to be the newest may still have to end older values.
+  // A tombstone that this pass does not know to be its key's newest record may still be needed to delete older values.
   const mayGo = latest === record.offset && record.offset < tombstones.upTo
   return mayGo && record.timestampMs < tombstones.before ? 'expired' : 'stays'
 }
@@ -171,7 +174,7 @@ async function findNewest(log: CompactableLog, end: Offset, options: Pass): Prom
     if (header.isControlAt(chunk, at)) {
       options.cleaner.noteMarker(baseOffset)
     } else if (!options.cleaner.isAborted(chunk, at)) {
-      // One batch is always looked at, or there would be no progress.
+      // At least one batch is always scanned, which guarantees progress.
       if (offsets.bytes + lastOfProducer.size * PRODUCER_BYTES > bytesMax) break
       for (const { key, offset } of recordsWithoutHeaders(chunk, at)) {
         if (key === null || offset < log.logStart) continue
@@ -187,14 +190,14 @@ async function findNewest(log: CompactableLog, end: Offset, options: Pass): Prom
     }
     upTo = header.nextOffsetAt(chunk, at)
   }
-  // Of these some of the last batches may lie below what was looked at: all that are there stay as they are, until a call looks at all.
+  // After a partial scan, some of a producer's last batches may lie below its start. Keep all of that producer's batches until a full scan.
   for (const [producerId, { length }] of from > log.localStart ? lastOfProducer : []) {
     if (length < BATCHES_PER_PRODUCER) lastOfProducer.delete(producerId)
   }
   return { offsets, lastOfProducer, upTo }
 }
 
-/** Neighbours that fit into one segment together (Kafka's `groupSegmentsBySize`). */
+/** Groups adjacent segments that fit into one (Kafka's `groupSegmentsBySize`). */
 export function groupSegments(segments: readonly SegmentInfo[], bytesMax: number): (readonly SegmentInfo[])[] {
   const groups: SegmentInfo[][] = []
   let bytes = 0
@@ -218,7 +221,7 @@ interface GroupTotals {
   readonly kept: number
   readonly bytesBefore: number
   readonly bytesAfter: number
-  /** The last one, or `NO_HORIZON`. */
+  /** The latest delete horizon, or `NO_HORIZON`. */
   readonly deleteHorizonMs: number
 }
 
@@ -245,7 +248,7 @@ async function rewriteGroup(
     const bytesBefore = group.reduce((sum, segment) => sum + segment.bytes, 0)
     const { records, kept, bytes: bytesAfter, tombstonesRemovedBelow, deleteHorizonMs } = output
     const totals = { records, kept, bytesBefore, bytesAfter, deleteHorizonMs }
-    // A segment that would come out as it is stays.
+    // Do not replace a segment that would be unchanged.
     const isSame = bytesAfter === bytesBefore && records === kept && !output.saysMore
     if (group.length === 1 && isSame) return totals
     if (options.isCurrent?.() === false) return undefined
@@ -267,7 +270,7 @@ function compactBatch(
   const { base, last, epoch } = same
   const upTo = options.tombstonesUpTo ?? newest.upTo
   const tombstones = { upTo, before: expiryOf(chunk, at, options) }
-  // Only what this pass has looked at was met by it.
+  // Only batches that this pass has scanned get a delete horizon.
   const horizonMs =
     options.deleteHorizons === true && last < newest.upTo
       ? horizonOf(options.now, options.deleteRetentionMs)
@@ -342,7 +345,7 @@ function unchanged(chunk: Uint8Array, at: number): CompactedBatch {
   }
 }
 
-/** Tombstones with a timestamp before it may go. */
+/** Tombstones in the batch with a timestamp before the returned time may be removed. */
 function expiryOf(
   bytes: Uint8Array,
   at: number,
@@ -354,7 +357,7 @@ function expiryOf(
   return deleteHorizons ? -Infinity : now - deleteRetentionMs
 }
 
-/** Whether the batch is one of the last of its producer, as far as is known. */
+/** True if the batch may be one of its producer's last, so that its sequence must be retained. */
 function keepsSequence(bytes: Uint8Array, at: number, newest: NewestOffsets): boolean {
   const producerId = header.producerIdAt(bytes, at)
   if (producerId < 0) return false

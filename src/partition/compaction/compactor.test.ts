@@ -1,5 +1,4 @@
-// When a replica is compacted: once enough of it is new, on from where memory ended, and with the tombstones that another
-// replica needs.
+// When a replica is compacted: the dirty ratio, resuming after memory ran out, and retaining tombstones that another replica needs.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -26,7 +25,7 @@ interface Rig {
   readonly replica: { highWatermark: Offset; released: Offset; tombstonesKeptFrom: Offset }
   readonly compactor: Compactor
   readonly clock: FakeClock
-  /** Of formats. */
+  /** The feature level. */
   readonly level: { inForce: number }
   run(changed?: Partial<typeof CONFIG>): Promise<CompactionResult | undefined>
 }
@@ -81,7 +80,7 @@ test('nothing is replaced once compaction is no longer wanted', async () => {
   assert.deepEqual(world.log.segments(), before)
 })
 
-test('it waits until enough of the sealed segments is new, and below the commit', async () => {
+test('compaction waits until enough of the sealed, committed segments is dirty', async () => {
   const world = await rig()
   await write(world, 20)
   const { replica } = world
@@ -94,7 +93,7 @@ test('it waits until enough of the sealed segments is new, and below the commit'
   assert.equal((await world.run())?.kind, 'compacted')
 })
 
-test('less than half of it new is not enough', async () => {
+test('a dirty ratio below one half is not enough', async () => {
   const world = await rig()
   // Distinct keys: nothing gets smaller.
   for (let i = 0; i < 40; i++) append(world.log, [{ key: `unique ${i}`, value: value(i) }])
@@ -105,7 +104,7 @@ test('less than half of it new is not enough', async () => {
   assert.equal(await world.run(), undefined)
 })
 
-test('a log that was cut back below what was compacted counts as new', async () => {
+test('a log that was truncated below the compacted range counts as dirty', async () => {
   const world = await rig()
   await write(world, 20)
   assert.equal((await world.run())?.kind, 'compacted')
@@ -115,7 +114,7 @@ test('a log that was cut back below what was compacted counts as new', async () 
   assert.equal((await world.run())?.kind, 'compacted')
 })
 
-test('one that is cut back meanwhile is not replaced any more', async () => {
+test('segments are not replaced if the log is truncated during compaction', async () => {
   const world = await rig()
   await write(world, 20)
   const { machine, compactor } = world
@@ -138,7 +137,7 @@ test('tombstones that another replica needs stay', async () => {
   }
 })
 
-test('tombstones stay while older records are in the bucket, which may have what they end', async () => {
+test('tombstones stay while tiered storage may hold the values that they delete', async () => {
   for (const released of [0, 1]) {
     const world = await rig()
     append(world.log, [{ key: 'gone', value: value(1), timestampMs: 1 }])
@@ -150,7 +149,7 @@ test('tombstones stay while older records are in the bucket, which may have what
   }
 })
 
-test('what is young stays as it is, and what is new for too long is enough by itself', async () => {
+test('recent records are not compacted, and exceeding the maximum compaction lag triggers compaction', async () => {
   const world = await rig()
   for (let i = 0; i < 40; i++) {
     append(world.log, [{ key: `unique ${i}`, value: value(i), timestampMs: COMPACTION_NOW - 500 }])
@@ -159,7 +158,7 @@ test('what is young stays as it is, and what is new for too long is enough by it
   world.replica.highWatermark = world.log.end.offset
   assert.equal(await world.run({ 'min.compaction.lag.ms': 501 }), undefined)
   assert.equal((await world.run({ 'min.compaction.lag.ms': 499 }))?.kind, 'compacted')
-  // Of the rest, the record that sealed the segments, little is new.
+  // Little is dirty besides the record that sealed the segments.
   append(world.log, [{ key: 'one', value: value(1), timestampMs: COMPACTION_NOW - 100 }])
   await seal(world.machine, world.log)
   world.replica.highWatermark = world.log.end.offset
@@ -168,7 +167,7 @@ test('what is young stays as it is, and what is new for too long is enough by it
   assert.equal((await world.run({ 'max.compaction.lag.ms': 50 }))?.kind, 'compacted')
 })
 
-test('a tombstone goes delete.retention.ms after the compaction that first met it, however old it is', async () => {
+test('a tombstone of any age is removed delete.retention.ms after the first compaction that saw it', async () => {
   const world = await rig()
   const { machine, log, clock, level } = world
   level.inForce = 2
@@ -192,7 +191,7 @@ test('a tombstone goes delete.retention.ms after the compaction that first met i
   ]
   assert.equal((await world.run())?.kind, 'compacted')
   assert.deepEqual(await left(), both)
-  // Nothing else is new.
+  // Nothing else is dirty.
   clock.stall(CONFIG['delete.retention.ms'])
   assert.equal(await world.run(), undefined)
   clock.stall(1)

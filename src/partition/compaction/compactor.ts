@@ -1,6 +1,6 @@
-// When a partition's log is compacted, and from where on. Each replica compacts its own copy, whoever leads: what is gone was
-// outlived on all of them. A tombstone is another matter: a follower that has not got it yet would keep the value for ever, and
-// begins its log anew (law R10). So tombstones that a follower is about to get stay for now.
+// Decides when a partition's log is compacted, and from which offset. Each replica compacts its own copy independently, since a
+// superseded record is superseded on all of them. Tombstones are different: a follower that missed one would keep the value for ever,
+// so it has to rebuild its log (law R10). Tombstones that a follower has yet to receive are therefore retained for now.
 
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
@@ -11,18 +11,18 @@ import type { SegmentInfo } from '../../storage/store.ts'
 import { compactOnce, type CompactableLog, type CompactionResult } from './compaction.ts'
 import type { CompactedTransactions } from '../transactions/cleaner.ts'
 
-/** What a compactor must know of a replica. */
+/** The parts of a replica that the compactor uses. */
 type Replica = CompactableLog & Pick<ReplicatedLog, 'highWatermark' | 'tombstonesKeptFrom'>
 
-/** What it must know of the replica's transactions. */
+/** The transaction state that the compactor uses. */
 export interface CompactorTransactions extends CompactedTransactions {
-  /** Compaction stops here, at the last stable offset or below. Undefined: that is not known yet. */
+  /** Compaction stops here, at or below the last stable offset. Undefined if that is not known yet. */
   readonly cleanableEnd: Offset | undefined
-  /** No abort marker is left below `end` but those at the offsets `abortsKept`. */
+  /** Reports that the only abort markers left below `end` are those at the offsets `abortsKept`. */
   onCompacted(end: Offset, abortsKept: readonly Offset[]): void
 }
 
-/** How soon it is looked again whether tombstones that another replica needs may go. */
+/** The interval for checking again whether tombstones retained for another replica may be removed. */
 const KEPT_LOOK_MS = 10 * 60_000
 
 export class Compactor {
@@ -30,16 +30,16 @@ export class Compactor {
   readonly #env: Pick<Env, 'clock' | 'log'>
   readonly #formatLevel: () => number
   readonly #transactions: CompactorTransactions
-  /** Sealed segments below it were compacted by this process. */
+  /** This process has compacted the sealed segments below this offset. */
   #cleanedTo = asOffset(0)
-  /** Memory did not suffice for all keys: the next run looks at those from here on. */
+  /** Set if the last run ran out of memory for keys. The next run scans from this offset. */
   #resumeFrom: Offset | undefined
-  /** When tombstones are due that the last run left, by the time of day. */
+  /** Wall-clock time at which the tombstones retained by the last run become removable. */
   #deleteHorizonMs = Infinity
-  /** Grows when something below `#cleanedTo` may have changed. */
+  /** Incremented when data below `#cleanedTo` may have changed. */
   #resets = 0
 
-  /** `formatLevel`: of what may be written to the log's directory. */
+  /** `formatLevel` returns the feature level whose formats may be written to the log's directory. */
   constructor(
     log: Replica,
     env: Pick<Env, 'clock' | 'log'>,
@@ -60,9 +60,9 @@ export class Compactor {
   }
 
   /**
-   * Undefined when not enough is new (min.cleanable.dirty.ratio), nothing is new for too long (max.compaction.lag.ms), and no
-   * tombstones are due. What
-   * is younger than min.compaction.lag.ms stays as it is. `pause` sets the pace. Once `isWanted` is false no more segments are replaced.
+   * Compacts the log if min.cleanable.dirty.ratio or max.compaction.lag.ms is reached, or tombstones are due. Otherwise returns
+   * undefined. Records younger than min.compaction.lag.ms are left alone. `pause` throttles the work. No more segments are replaced
+   * once `isWanted` returns false.
    */
   async run(
     config: Pick<
@@ -104,7 +104,7 @@ export class Compactor {
     if (result.kind === 'compacted') {
       const { cleanedTo, sealedTo, deleteHorizonMs = Infinity, abortsKept = [], ...totals } = result
       this.#transactions.onCompacted(cleanedTo, abortsKept)
-      // Those that are due already are kept for another replica.
+      // A horizon in the past belongs to tombstones that are retained for another replica.
       this.#deleteHorizonMs = deleteHorizonMs >= now ? deleteHorizonMs : now + KEPT_LOOK_MS
       this.#resumeFrom = cleanedTo < sealedTo ? cleanedTo : undefined
       if (this.#resumeFrom === undefined) this.#cleanedTo = sealedTo
@@ -115,15 +115,15 @@ export class Compactor {
     return result
   }
 
-  /** Where the topic was tiered, what a tombstone ends may still be read from the bucket. */
+  /** Retains all tombstones while older records are in tiered storage, which may still hold the values that they delete. */
   #tombstonesUpTo(): Offset {
     const { localStart, logStart, tombstonesKeptFrom } = this.#log
     return localStart > logStart ? asOffset(0) : tombstonesKeptFrom
   }
 
-  /** Where the first segment begins that holds something younger (Kafka's `cleanableOffsets`). */
+  /** The base offset of the first segment with a record younger than `lagMsMin` (Kafka's `cleanableOffsets`). */
   #youngFrom(segments: readonly SegmentInfo[], now: number, lagMsMin: number): number {
-    // Timestamps may lie ahead of the clock.
+    // Without a minimum lag, even timestamps in the future must not block compaction.
     if (lagMsMin === 0) return Infinity
     const young = segments.find(({ maxTimestampMs }) => maxTimestampMs > now - lagMsMin)
     return young?.baseOffset ?? Infinity

@@ -1,4 +1,4 @@
-// The table that a compaction goes by: whatever the keys are, each has its own last offset.
+// Compaction's key-to-offset map: every key maps to its own latest offset.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -6,9 +6,9 @@ import fc from 'fast-check'
 import { asOffset } from '../../base/brand.ts'
 import { KeyOffsets } from './key-offsets.ts'
 
-test('every key has the offset that it was given last', () => {
+test('every key maps to the offset that was set last', () => {
   const bytes = fc.uint8Array({ maxLength: 40 })
-  // Some that are alike, and of the lengths around which keys cease to stand for themselves.
+  // Similar keys, with lengths around the threshold at which keys are hashed instead of stored directly.
   const alike = fc.tuple(fc.constantFrom(0, 1, 14, 15, 16, 17, 32), fc.nat(2)).map(([length, end]) => {
     const key = new Uint8Array(length)
     if (length > 0) key[length - 1] = end

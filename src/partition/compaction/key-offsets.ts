@@ -1,20 +1,20 @@
-// Of each key an offset: what a compaction must know of a log, in 32 bytes a key. The table consists of many small ones, since one that
-// grows is written anew in one turn of the event loop.
+// Compaction's map from key to offset, at about 32 bytes per key. It is split into many small hash tables, because growing a table
+// rehashes it within one event loop turn.
 
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { DIGEST_WORDS, digestKey } from '../../records/key-digest.ts'
 
 const TABLES = 256
 const SLOTS_MIN = 8
-/** Of the slots. */
+/** The maximum load factor. */
 const FILLED_MAX = 0.75
-/** What a key takes, where its table is as full as it may be. */
+/** The memory per key at the maximum load factor. */
 const KEY_BYTES = 32
 
-/** Open addressing: a key lies in the first free slot from its own on. */
+/** A hash table with open addressing and linear probing. */
 class Table {
   #words = new Int32Array(SLOTS_MIN * DIGEST_WORDS)
-  /** One more than the offset; 0 where the slot is free. */
+  /** The offset plus one; 0 marks a free slot. */
   #offsets = new Float64Array(SLOTS_MIN)
   #size = 0
 
@@ -22,7 +22,7 @@ class Table {
     return this.#offsets[this.#slotOf(words)]! - 1
   }
 
-  /** True where the key is new. */
+  /** Returns true if the key is new. */
   set(words: Int32Array, offset: number): boolean {
     const slot = this.#slotOf(words)
     const isNew = this.#offsets[slot] === 0
@@ -70,7 +70,7 @@ export class KeyOffsets {
     return this.#size
   }
 
-  /** Roughly. */
+  /** The approximate memory use. */
   get bytes(): number {
     return this.#size * KEY_BYTES
   }
@@ -84,16 +84,16 @@ export class KeyOffsets {
     if (this.#tableOf(key).set(this.#digest, offset)) this.#size += 1
   }
 
-  /** The key's digest lies in `#digest` then. */
+  /** Returns the key's table, and leaves the key's digest in `#digest`. */
   #tableOf(key: Uint8Array): Table {
     digestKey(key, this.#digest)
     const [a, b, c, d] = this.#digest as unknown as readonly [number, number, number, number]
-    // Other bits than those that choose the slot.
+    // Use the high bits, because the low bits choose the slot.
     return this.#tables[mix(a, b, c, d) >>> 24]!
   }
 }
 
-/** Keys that stand for themselves are alike in most of their bits. */
+/** Mixes the digest words, because short keys are stored unhashed and share most of their bits. */
 function mix(a: number, b: number, c: number, d: number): number {
   let mixed = Math.imul(a, 0x85eb_ca6b) ^ b
   mixed = Math.imul(mixed ^ (mixed >>> 15), 0xc2b2_ae35) ^ c

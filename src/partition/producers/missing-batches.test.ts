@@ -1,4 +1,4 @@
-// What idempotent producers are told while batches of theirs are missing: refused here, lost with a leadership, or refused elsewhere.
+// The errors for idempotent producers while earlier batches are missing: rejected here, lost in a leader change, or rejected elsewhere.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,12 +8,12 @@ import { stampBatches } from '../../records/batch-header.ts'
 import { produced, producer, refusal } from '../testing/asking.ts'
 import { batchOf, fixture, request } from '../testing/fixture.ts'
 
-test('a producer without state goes on anywhere, but not past a batch of its own that was refused or lost', async () => {
+test('a producer without state may start at any sequence, but not skip a rejected or lost batch', async () => {
   const { log, clock, partition } = fixture()
   const early = (sequence: number): number => refusal(partition, batchOf(['b'], producer(sequence)))
   const tooFew = { inSyncReplicas: 0 }
   assert.equal(refusal(partition, batchOf(['a'], producer(7)), tooFew), ErrorCode.NOT_ENOUGH_REPLICAS)
-  // Sent before the answer came: taken now, it would be before the other for ever.
+  // Sent before the error arrived. Accepting it now would put it permanently ahead of the earlier batch.
   assert.equal(early(8), ErrorCode.NOT_ENOUGH_REPLICAS)
   clock.stall(31_000)
   assert.equal(early(8), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
@@ -31,7 +31,7 @@ test('a producer without state goes on anywhere, but not past a batch of its own
   assert.equal(produced(partition, batchOf(['c'], producer(0, 1))).baseOffset, 2)
 })
 
-test('what follows a refused batch is refused alike, until that is in the log, is given up, or 30 s have passed', () => {
+test('batches after a rejected one get the same error until it is appended or abandoned, or 30 s have passed', () => {
   const { log, clock, partition } = fixture()
   const send = (sequence: number, epoch = 0): number | undefined => {
     const result = partition.produce(request(batchOf(['a'], producer(sequence, epoch))))
@@ -42,13 +42,13 @@ test('what follows a refused batch is refused alike, until that is in the log, i
   assert.equal(send(1), ErrorCode.KAFKA_STORAGE_ERROR)
   log.refuseWith = undefined
   assert.deepEqual([send(2), send(3)], Array(2).fill(ErrorCode.KAFKA_STORAGE_ERROR))
-  // A retry of what is there says nothing of the others.
+  // A retry of a stored batch says nothing about the missing ones.
   assert.equal(send(0), undefined)
-  // The first comes again; a new one overtakes the others.
+  // The first batch is retried, and a new one overtakes the others.
   assert.equal(send(1), undefined)
   assert.equal(send(4), ErrorCode.KAFKA_STORAGE_ERROR)
   assert.deepEqual([send(2), send(3), send(4)], [undefined, undefined, undefined])
-  // Nothing was refused that could come before.
+  // No rejected batch could precede this one.
   assert.equal(send(7), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
   log.refuseWith = 'not-leader'
   assert.equal(send(5), ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -60,7 +60,7 @@ test('what follows a refused batch is refused alike, until that is in the log, i
   assert.equal(send(0, 1), undefined)
 })
 
-test('sequences that begin anew wait as others do', () => {
+test('batches wait in the same way across a sequence wraparound', () => {
   const { log, partition } = fixture()
   const last = 2 ** 31 - 1
   const send = (sequence: number): number | undefined => {
@@ -75,7 +75,7 @@ test('sequences that begin anew wait as others do', () => {
   assert.deepEqual([send(last), send(0), send(1)], [undefined, undefined, undefined])
 })
 
-test('what a former leader refused is waited for, though what follows comes first', () => {
+test('a batch that a former leader rejected is awaited even if its successors arrive first', () => {
   const { log, clock, partition } = fixture()
   const send = (sequence: number, producerId = 7): number | undefined => {
     const stamp = { producerId, producerEpoch: 0, baseSequence: sequence }
@@ -86,7 +86,7 @@ test('what a former leader refused is waited for, though what follows comes firs
   assert.equal(send(0), undefined)
   log.loseLeadership()
   log.lead()
-  // Another node refused 1 to 3, and 0 of a producer that is new here.
+  // Another node rejected sequences 1 to 3, and sequence 0 of a producer that is new here.
   assert.deepEqual([send(4), send(5)], Array(2).fill(ErrorCode.NOT_LEADER_OR_FOLLOWER))
   assert.equal(send(1, 8), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   assert.deepEqual([send(1), send(0, 8)], [undefined, undefined])
@@ -96,24 +96,24 @@ test('what a former leader refused is waited for, though what follows comes firs
     Array(4).fill(undefined),
   )
   assert.equal(send(1, 8), undefined)
-  // However late that is, and after whatever was refused long ago.
+  // This holds however much later it happens, and despite any rejection long ago.
   clock.stall(3_600_000)
   assert.equal(send(7), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   clock.stall(3_000)
   assert.equal(send(7), ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  // It never came: its producer has to begin anew.
+  // The missing batch never came, so its producer has to start a new epoch.
   clock.stall(1)
   assert.equal(send(7), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
 })
 
-test('a producer that rested until it was forgotten goes on at once, another without state after 30 s', () => {
+test('an expired producer continues at once; another producer without state only after 30 s', () => {
   const { log, clock, partition } = fixture()
   produced(partition, batchOf(['a'], producer(0)))
   log.loseLeadership()
   log.lead()
   clock.stall(90_000_000)
   partition.producers.expire(86_400_000)
-  // Though not past what another node has just refused.
+  // But it cannot skip a batch that another node has just rejected.
   assert.equal(refusal(partition, batchOf(['c'], producer(2))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   assert.equal(produced(partition, batchOf(['b'], producer(1))).baseOffset, 1)
   const stamp = { producerId: 6, producerEpoch: 0, baseSequence: 3 }
@@ -123,12 +123,12 @@ test('a producer that rested until it was forgotten goes on at once, another wit
   assert.equal(produced(partition, other()).baseOffset, 2)
 })
 
-test('a producer that rested until it was forgotten goes on at once after a restart, too', async () => {
+test('an expired producer also continues at once after a restart', async () => {
   const { log, clock, partition } = fixture()
   await produced(partition, batchOf(['a'], producer(0))).completed
   clock.stall(90_000_000)
   partition.producers.expire(86_400_000)
-  // From now on a snapshot is all that tells of it.
+  // From now on the producer is recorded only in a snapshot.
   assert.equal((await partition.deleteRecords(-1)).error, ErrorCode.NONE)
   log.loseLeadership()
   partition.close()
@@ -139,7 +139,7 @@ test('a producer that rested until it was forgotten goes on at once after a rest
   assert.equal(produced(next, batchOf(['b'], producer(1))).baseOffset, 1)
 })
 
-test('however many producers without state come at once, each is taken in the end', () => {
+test('however many producers without state arrive at once, each is eventually accepted', () => {
   const { log, clock, partition } = fixture()
   log.loseLeadership()
   log.lead()
@@ -157,7 +157,7 @@ test('however many producers without state come at once, each is taken in the en
   assert.deepEqual(takenPerRound, [0, 0, 10_000, 0, 10, 0])
 })
 
-test('a new epoch of a producer that was forgotten begins at 0, wherever the one before had come to', () => {
+test("a new epoch of an expired producer starts at 0, whatever the previous epoch's sequence", () => {
   const { log, clock, partition } = fixture()
   for (let sequence = 0; sequence < 9; sequence++) {
     produced(partition, batchOf(['a'], producer(sequence)))
@@ -166,13 +166,13 @@ test('a new epoch of a producer that was forgotten begins at 0, wherever the one
   log.lead()
   clock.stall(90_000_000)
   partition.producers.expire(86_400_000)
-  // Another node refused 0 to 2.
+  // Another node rejected sequences 0 to 2.
   const third = () => batchOf(['b'], producer(3, 1))
   assert.equal(refusal(partition, third()), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   assert.equal(produced(partition, batchOf(['b'], producer(0, 1))).baseOffset, 9)
 })
 
-test('what was refused here and taken by another leader is not missing', async () => {
+test('a batch that was rejected here but accepted by another leader is not missing', async () => {
   const { log, partition } = fixture()
   const batch = batchOf(['a'], producer(5))
   assert.equal(refusal(partition, batch, { inSyncReplicas: 0 }), ErrorCode.NOT_ENOUGH_REPLICAS)

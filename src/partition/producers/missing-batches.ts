@@ -1,15 +1,15 @@
-// Batches of idempotent producers that are not in the log, but will come again: refused for now, or lost with a leadership before they
-// were committed. What follows them has to wait:
+// Tracks batches of idempotent producers that are not in the log but will be retried, because they got a retriable error or were lost
+// uncommitted in a leader change. Later batches must wait for them:
 //
-// - It is refused with the error that the missing one was refused with, which producers try again. Told of a sequence out of order,
-//   librdkafka takes a new epoch, and in that sends again what may be in the log already. (Kafka tells them so.)
-// - A producer without state may otherwise go on anywhere. Here it must not: the earlier ones could never come in any more. (Kafka
-//   takes it.)
+// - They are rejected with the same retriable error as the missing batch. Kafka reports an out-of-order sequence instead, on which
+//   librdkafka bumps its epoch and resends batches that may already be in the log.
+// - A producer without state may normally start at any sequence, but not here, or its earlier batches could never be appended. (Kafka
+//   accepts the batch.)
 //
-// Those that came here are known. Of those that went to another node, which led before or was believed to, nothing is, and real clients do
-// not always send them first: librdkafka and Java's producer hold back what was refused for some 100 ms, and send what follows to the
-// leader meanwhile. So where somebody else has led, each gap is taken for theirs at first. (An answer that lets what follows in would be
-// worse than a new epoch: librdkafka then takes the earlier ones for written.)
+// This node knows the batches that it rejected, but not those sent to a former or presumed leader. Clients do not always resend those
+// first: librdkafka and the Java producer back off for about 100 ms, and send later batches to the new leader meanwhile. So if
+// another node has been leader, any gap is first assumed to be such a batch. (Accepting the later batch would be worse than an epoch
+// bump, because librdkafka would then consider the earlier ones written.)
 
 import type { ErrorCode } from '../../protocol/error-codes.ts'
 import {
@@ -21,26 +21,26 @@ import {
 } from '../../records/batch-header.ts'
 
 const PRODUCERS_MAX = 10_000
-/** For so long the next one is taken to come again at any moment. */
+/** How long the retry of a missing batch is expected to arrive at any moment. */
 const AWAITED_MS = 30_000
 /**
- * What another node refused comes here once its producer has paused, which takes a second at most. Where it does not, the producer has
- * given it up, and can go on only once it hears so.
+ * How long to wait for a batch that another node rejected. Its retry arrives after the producer's backoff, at most a second. If it
+ * does not, the producer has abandoned it and can continue only after an out-of-order error.
  */
 const ELSEWHERE_MS = 3_000
-/** By then the producer has given up (`delivery.timeout.ms`), and begun a new epoch. */
+/** After this long, the producer has given up (`delivery.timeout.ms`) and started a new epoch. */
 const KEPT_MS = 10 * 60_000
 
 interface Missing {
   readonly producerEpoch: number
-  /** The sequence that comes next in the log. */
+  /** The sequence that the log expects next. */
   readonly next: number
-  /** Of the last that is missing, or follows what is, as far as it came here. */
+  /** The highest base sequence seen here among the missing batches and their successors. */
   readonly last: number
-  /** When the next one was last refused, and when first. */
+  /** When the `next` batch was last rejected. `firstMs` is when it was first rejected. */
   readonly sinceMs: number
   readonly firstMs: number
-  /** What it was refused with, where that passes. */
+  /** The error that the batch was rejected with, if that error is retriable. */
   readonly error: ErrorCode | undefined
 }
 
@@ -77,7 +77,7 @@ export class MissingBatches {
     if (this.#hasRoom(missing.sinceMs)) this.#byProducer.set(producerId, missing)
   }
 
-  /** Who comes again and again keeps its place: if each took that of another, none would ever be known for long enough to be taken. */
+  /** Evicts only an entry that has gone quiet. If active producers evicted each other, none would be tracked long enough to be accepted. */
   #hasRoom(nowMs: number): boolean {
     if (this.#byProducer.size < PRODUCERS_MAX) return true
     for (const [oldest, { sinceMs }] of this.#byProducer) {
@@ -86,7 +86,7 @@ export class MissingBatches {
     return false
   }
 
-  /** The log has taken the batch at `at`, whoever sent it there. */
+  /** Call when the log has appended the batch at `at`, from a producer or from the leader. */
   found(bytes: Uint8Array, at: number, nowMs: number): void {
     const producerId = producerIdAt(bytes, at)
     const missing = this.#byProducer.get(producerId)
@@ -100,7 +100,7 @@ export class MissingBatches {
     }
   }
 
-  /** The log goes on at `expected` after what it has of the producer: what was taken while nobody looked is not missing. */
+  /** Drops the entry if the log's next sequence, `expected`, is already past it, because the batch was appended unobserved. */
   forgetBefore(producerId: number, expected: number): void {
     const missing = this.#byProducer.get(producerId)
     if (missing !== undefined && isAfter(expected, missing.next)) this.#byProducer.delete(producerId)
@@ -113,7 +113,7 @@ export class MissingBatches {
     }
   }
 
-  /** What must come before the batch at `at`. With an error, it is awaited at any moment. */
+  /** The missing batch that must precede the one at `at`, if any. `error` is set while its retry is expected at any moment. */
   before(
     bytes: Uint8Array,
     at: number,
@@ -129,9 +129,9 @@ export class MissingBatches {
   }
 
   /**
-   * The log lacks what comes before the batch at `at`, from `expected` on, and that did not come here. True while it may still come, from
-   * another node that refused it: for so long after this one was first refused for it. A producer of which the log holds nothing must
-   * not get past the gap, so it is given longer.
+   * For a gap from `expected` up to the batch at `at` that this node never saw: true while the missing batches may still arrive after
+   * another node rejected them. The wait runs from this batch's first rejection. It is longer for a producer without state, which
+   * must not skip the gap.
    */
   mayFollow(
     bytes: Uint8Array,
@@ -150,7 +150,7 @@ export class MissingBatches {
   }
 }
 
-/** Sequences begin anew after the largest one. */
+/** Compares sequences, allowing for wraparound. */
 function isAfter(a: number, b: number): boolean {
   return a !== b && ((a - b) & 0x7fff_ffff) < 0x4000_0000
 }

@@ -1,5 +1,5 @@
-// An idempotent producer that sends, is cut off, and sends again what it has no answer for, while its partition changes
-// leaders, restarts and deletes: every batch is in the log once, in order, where its answer said.
+// An idempotent producer sends, is disconnected and retries its unacknowledged batches, while its partition changes leaders, restarts
+// and deletes records. Every batch must be in the log once, in order, at its acknowledged offset.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -44,14 +44,14 @@ class Producer {
   readonly #unanswered: Sent[] = []
   #next = 0
   #inSyncReplicas = 1
-  /** The connection, and nothing was sent again on it. */
+  /** True if the connection is new and nothing has been resent on it yet. */
   #isNew = false
 
   async take(step: Step): Promise<void> {
     const { log } = this
     switch (step) {
       case 'send': {
-        // The answer to an earlier one takes its time, and so this one may follow a failure; not on a new connection.
+        // Responses take time, so this batch may be sent after an earlier one has failed, but not on a new connection.
         if (this.#isNew && this.#unanswered.some(({ state }) => state === 'failed')) break
         if (this.#unanswered.length === BATCHES_PER_PRODUCER) break
         const sent: Sent = { sequence: this.#next++, state: 'failed' }
@@ -99,7 +99,7 @@ class Producer {
     const batch = request(batchOf([String(sent.sequence)], { producer }))
     const result = this.partition.produce({ ...batch, inSyncReplicas: this.#inSyncReplicas })
     if (result.kind === 'refused') {
-      // Also what was sent before the answer to an earlier one came: librdkafka begins a new epoch where it hears of its sequence.
+      // Even a batch sent before an earlier one's response must get a retriable error: librdkafka bumps its epoch on a sequence error.
       assert.ok(RETRIABLE.has(result.error), `${result.error}: ${result.message}`)
       sent.state = 'failed'
       return
@@ -127,10 +127,10 @@ class Producer {
   }
 }
 
-/** With time for what follows from it, or without. */
+/** A step, and whether its asynchronous effects get time to settle. */
 const step = fc.tuple(fc.constantFrom(...STEPS), fc.boolean())
 
-test('what an idempotent producer sends is there once, in order', async () => {
+test("an idempotent producer's batches are stored exactly once and in order", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
       const producer = new Producer()

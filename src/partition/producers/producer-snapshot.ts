@@ -1,12 +1,12 @@
-// Producer state as bytes, kept beside the log so that a restart replays only what came after. A cache: bytes that don't
-// check are given up, and the state is rebuilt from the log.
+// The producer state snapshot format. Snapshots are stored beside the log, so that a restart replays only later batches. They are a
+// cache: an invalid one is discarded, and the state is rebuilt from the log.
 //
 //   int8 version (1 to 3) · int32 count · count × (int64 producer id · int16 epoch · int64 last seen ms · int8 batches ·
 //   batches × (int32 first sequence · int32 last sequence · int64 base offset · int64 last offset · int32 leader epoch ·
 //   from version 2 on: int64 log append time in ms, -1 without LogAppendTime)) · in version 3: transactions · uint32 CRC-32C of all
-//   before it
+//   preceding bytes
 //
-// Version 3 is written only for a log that has had a transaction (`Level.TRANSACTIONS`): see `../transactions/snapshot-section.ts`.
+// Version 3 is written only for a log that has had a transaction (`Level.TRANSACTIONS`); see `../transactions/snapshot-section.ts`.
 
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
@@ -31,7 +31,7 @@ export interface ProducerImage {
   readonly ledger: LedgerImage | undefined
 }
 
-/** `level`: of formats that may be written. */
+/** `level` is the feature level, which decides the snapshot version. */
 export function encodeProducerSnapshot(state: ProducerState, level: number): Uint8Array {
   const isTransactional = !state.ledger.isUnused
   const timed = isTransactional || level >= Level.PRODUCERS_APPEND_TIMES
@@ -69,7 +69,7 @@ export function encodeProducerSnapshot(state: ProducerState, level: number): Uin
   return out
 }
 
-/** The producers alone. */
+/** Decodes only the producer entries, without the transactions. */
 export function decodeProducerSnapshot(bytes: Uint8Array): ProducerEntry[] | undefined {
   return decodeProducerImage(bytes)?.entries
 }

@@ -27,7 +27,7 @@ function appender(state: ProducerState) {
   }
 }
 
-test('sequences follow each other; one of the last five again is a duplicate of the original', () => {
+test('sequences are consecutive, and a retry of one of the last five batches is a duplicate', () => {
   const state = new ProducerState()
   const append = appender(state)
   for (let i = 0; i < 6; i++) {
@@ -38,7 +38,7 @@ test('sequences follow each other; one of the last five again is a duplicate of 
   assert.ok(again.kind === 'duplicate')
   assert.equal(again.original.baseOffset, 2)
   assert.deepEqual(endOfBatch(again.original), { epoch: 3, offset: 4 })
-  // Of the sixth back it is known that it was there; a part of a batch is no duplicate, and a gap is a gap.
+  // The sixth-last batch is still known to be stored. A part of a batch is no duplicate, and a gap is out of order.
   assert.equal(state.check(batch(0, 2), 0).kind, 'old-duplicate')
   assert.equal(state.check(batch(2, 1), 0).kind, 'out-of-order')
   assert.equal(state.check(batch(13, 1), 0).kind, 'out-of-order')
@@ -57,19 +57,19 @@ test('an unknown producer may start anywhere, a new epoch only at 0, an old epoc
   assert.equal(state.check(batch(1, 1, 1), 0).kind, 'next')
 })
 
-test('a batch from before the last five is a duplicate only where all since it was seen', () => {
+test('a batch older than the last five is a duplicate only if all batches since were seen', () => {
   const state = new ProducerState()
   const append = appender(state)
   const kindOf = (sequence: number, count = 1): string => state.check(batch(sequence, count), 0).kind
-  // The producer began elsewhere, or in a topic that had this name: what came before 41 may be nowhere.
+  // The producer started elsewhere, or in an earlier topic of this name, so sequences before 41 may not be stored.
   for (let sequence = 41; sequence < 53; sequence += 2) append(batch(sequence, 2), 2)
   assert.deepEqual([kindOf(41, 2), kindOf(39, 2), kindOf(40, 2)], ['old-duplicate', 'out-of-order', 'out-of-order'])
-  // It reaches into what is remembered.
+  // This batch overlaps the cached batches.
   assert.equal(kindOf(41, 3), 'out-of-order')
   const found = state.check(batch(41, 2), 0)
   assert.ok(found.kind === 'old-duplicate')
   assert.equal(found.oldest.firstSequence, 43)
-  // A gap, as compaction leaves them.
+  // A gap, such as compaction leaves.
   append(batch(55))
   for (let sequence = 56; sequence < 61; sequence++) append(batch(sequence))
   assert.deepEqual([kindOf(55), kindOf(51, 2), kindOf(41, 2)], ['old-duplicate', 'out-of-order', 'out-of-order'])
@@ -81,7 +81,7 @@ test('a batch from before the last five is a duplicate only where all since it w
   assert.equal(state.check(batch(5, 1, 1), 0).kind, 'out-of-order')
 })
 
-test('a batch from before the last five is known also where sequences began anew since', () => {
+test('a batch older than the last five is also recognised across a sequence wraparound', () => {
   const state = new ProducerState()
   const append = appender(state)
   append(batch(0x7ffffffe, 4), 4)
@@ -103,7 +103,7 @@ test('sequences wrap from 2^31-1 to 0, also inside a batch', () => {
   assert.equal(other.check(batch(0x7ffffffe, 4), 0).kind, 'duplicate')
 })
 
-test('producers that were not seen for long are forgotten', () => {
+test('idle producers expire', () => {
   const state = new ProducerState()
   appender(state)(batch(5))
   state.expire(NOW_MS + 999, 1000)
@@ -113,7 +113,7 @@ test('producers that were not seen for long are forgotten', () => {
   assert.equal(state.check(batch(9), 0).kind, 'next')
 })
 
-test('a snapshot gives the same state back; any damage is noticed', () => {
+test('a snapshot round-trips the state, and any corruption is detected', () => {
   fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.integer({ min: 0, max: 20 }), fc.integer({ min: 0, max: 3 })), { maxLength: 60 }),
@@ -138,7 +138,7 @@ test('a snapshot gives the same state back; any damage is noticed', () => {
   )
 })
 
-/** By the first level that writes it so. */
+/** Each fixture with the first feature level that writes its format. */
 const FIXTURES = [
   { name: 'producer-snapshot-v1', level: Level.FIRST, logAppendTimeMs: undefined },
   { name: 'producer-snapshot-v2', level: Level.PRODUCERS_APPEND_TIMES, logAppendTimeMs: NOW_MS },
@@ -168,12 +168,12 @@ for (const { name, level, logAppendTimeMs } of FIXTURES) {
     })
   }
 
-  test(`${name} is read for ever`, () => {
+  test(`${name} stays readable`, () => {
     const entries = decodeProducerSnapshot(readFileSync(fileOf(name)))
     assert.deepEqual(entries, [...fixtureState(logAppendTimeMs).entries()])
   })
 
-  test(`${name} is what its level writes`, () => {
+  test(`${name} matches what its feature level writes`, () => {
     const written = encodeProducerSnapshot(fixtureState(logAppendTimeMs), level)
     assert.deepEqual(Buffer.from(written), readFileSync(fileOf(name)))
   })

@@ -1,7 +1,6 @@
-// What a partition remembers of its idempotent producers (KIP-98), so that a retry of a batch that is already in the log is
-// recognised and a lost batch is noticed, and of their transactions. Pure:
-// the partition feeds it the batches as the log takes them (law R9) and asks
-// it before an append. Rules from Kafka's `ProducerAppendInfo` and `ProducerStateManager`.
+// A partition's state for idempotent producers (KIP-98) and their transactions, used to detect duplicate and missing batches. It does
+// no I/O: the partition feeds it each batch that the log appends (law R9), and consults it before an append. The rules come from
+// Kafka's `ProducerAppendInfo` and `ProducerStateManager`.
 
 import { assert } from '../../base/assert.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
@@ -28,7 +27,7 @@ import { emptyLedger, TransactionLedger } from '../transactions/ledger.ts'
 /** Kafka's `ProducerStateEntry.NUM_BATCHES_TO_RETAIN`: as many as a client may have in flight. */
 export const BATCHES_PER_PRODUCER = 5
 
-/** Of so many producers that expired it is known where they go on. Few live so long; and there may be many partitions. */
+/** How many expired producers keep their next sequence. Small, because few producers live that long and partitions may be many. */
 const EXPIRED_MAX = 100
 
 /** A batch that is in the log. */
@@ -39,16 +38,16 @@ export interface ProducedBatch {
   /** Inclusive. */
   readonly lastOffset: Offset
   readonly leaderEpoch: LeaderEpoch
-  /** Where the topic used LogAppendTime; the first snapshots did not keep it (`Level.PRODUCERS_APPEND_TIMES`). */
+  /** Set if the topic used LogAppendTime. Snapshots before `Level.PRODUCERS_APPEND_TIMES` do not store it. */
   readonly logAppendTimeMs?: number
 }
 
 export interface ProducerEntry {
   readonly producerId: number
   producerEpoch: number
-  /** Of `producerEpoch`, oldest first, at most `BATCHES_PER_PRODUCER`. Empty after a marker of a new epoch. */
+  /** The latest batches of `producerEpoch`, oldest first, at most `BATCHES_PER_PRODUCER`. Empty after a marker of a new epoch. */
   batches: ProducedBatch[]
-  /** Milliseconds since 1970, on this node, when the last batch arrived here; what expiry goes by. */
+  /** Wall-clock time at which the last batch reached this node. Expiry is based on it. */
   lastSeenMs: number
   /** Its last transaction marker. */
   marker?: ProducerMarker
@@ -57,25 +56,25 @@ export interface ProducerEntry {
 export interface ProducerMarker {
   readonly offset: Offset
   readonly coordinatorEpoch: number
-  /** Only markers of this epoch were seen, so the producer may have sent batches that are forgotten. */
+  /** True if only markers were seen in this epoch, so the producer may have sent batches that are no longer known. */
   readonly isSequenceUnknown: boolean
 }
 
 export type SequenceCheck =
   | { readonly kind: 'next' }
-  /** Already in the log: answered with the original's offsets, once the original is committed. */
+  /** Already in the log. The response has the original's offsets, and is sent once the original is committed. */
   | { readonly kind: 'duplicate'; readonly original: ProducedBatch }
-  /** In the log too, but its original is no longer remembered: only that it came before `oldest`. */
+  /** Already in the log, but no longer cached. It is only known to precede `oldest`. */
   | { readonly kind: 'old-duplicate'; readonly oldest: ProducedBatch }
   | { readonly kind: 'out-of-order'; readonly expected: number; readonly detail: string }
   | { readonly kind: 'stale-epoch'; readonly detail: string }
 
 const NEXT: SequenceCheck = { kind: 'next' }
 
-/** Sequences begin anew after 2^31 - 1: what is further back than half of them may as well lie ahead. */
+/** Half the sequence space. Sequences wrap after 2^31 - 1, so one that is further back could equally be ahead. */
 const EARLIER_MAX = 0x3fff_ffff
 
-/** The position whose commit the original waits for, and so must its duplicate. */
+/** The log position that must be committed before the batch, or a duplicate of it, is acknowledged. */
 export function endOfBatch(batch: ProducedBatch): Position {
   return { epoch: batch.leaderEpoch, offset: asOffset(batch.lastOffset + 1) }
 }
@@ -84,13 +83,13 @@ export class ProducerState {
   readonly ledger = new TransactionLedger()
   readonly #entries = new Map<number, ProducerEntry>()
   /**
-   * How many records were seen, without a gap, right before the remembered batches of a producer. Java's client may send some of them
-   * again: while a batch that timed out waits for its retry, later ones are acknowledged, and with the retry go new ones. So more than
-   * `BATCHES_PER_PRODUCER` may follow it. (Kafka calls it out of order then, and the client tries until `delivery.timeout.ms` is over.)
-   * Snapshots don't keep this.
+   * Per producer, the number of contiguous records seen just before its cached batches. The Java client may retry some of them: while
+   * a timed-out batch awaits its retry, later ones are acknowledged and new ones are sent, so more than `BATCHES_PER_PRODUCER` may
+   * follow it. (Kafka then reports an out-of-order sequence, and the client retries until `delivery.timeout.ms`.) Not stored in
+   * snapshots.
    */
   readonly #earlier = new Map<number, number>()
-  /** Those that expired, oldest first, each with its last batch. */
+  /** Expired producers, oldest first, each with its last batch. */
   readonly #expired = new Map<number, ProducerEntry>()
   #forgottenBelow = 0
 
@@ -102,12 +101,12 @@ export class ProducerState {
     return this.#entries.values()
   }
 
-  /** Nothing is known that a snapshot would keep. */
+  /** True if a snapshot would have nothing to store. */
   get isEmpty(): boolean {
     return this.#entries.size === 0 && this.#expired.size === 0 && this.ledger.isUnused
   }
 
-  /** For a snapshot. Those that expired are in it: a restart would take their next batch for one that follows others. */
+  /** The entries for a snapshot. Includes expired producers, whose next batch would otherwise look like a gap after a restart. */
   *toSave(): Iterable<ProducerEntry> {
     yield* this.#entries.values()
     for (const entry of this.#expired.values()) {
@@ -119,7 +118,7 @@ export class ProducerState {
     return this.#entries.get(producerId)
   }
 
-  /** Whether it is known at which sequence the producer continues in this epoch. */
+  /** Whether the producer's next sequence in this epoch is known. */
   knowsSequence(producerId: number, producerEpoch: number): boolean {
     const entry = this.#entries.get(producerId)
     return entry !== undefined && hasSequence(entry, producerEpoch)
@@ -134,8 +133,8 @@ export class ProducerState {
   }
 
   /**
-   * Judges the batch at `at`, which must carry a producer id, before it is appended. `startsAtZero`: every transaction of the producer
-   * has its own epoch (transaction version 2), so its first batch here has sequence 0.
+   * Validates the sequence of the batch at `at`, which must have a producer id, before it is appended. `startsAtZero` means that each
+   * transaction has its own producer epoch (transaction version 2), so its first batch here must have sequence 0.
    */
   check(bytes: Uint8Array, at: number, startsAtZero = false): SequenceCheck {
     const producerId = producerIdAt(bytes, at)
@@ -144,7 +143,7 @@ export class ProducerState {
     const epoch = producerEpochAt(bytes, at)
     const first = baseSequenceAt(bytes, at)
     if (entry === undefined || !hasSequence(entry, epoch)) {
-      // Without state (retention or DeleteRecords took it, or it expired) a producer may go on anywhere.
+      // A producer without state (after retention, DeleteRecords or expiry) may start at any sequence.
       return startsAtZero ? checkFirst(producerId, epoch, first) : NEXT
     }
     if (epoch < entry.producerEpoch) {
@@ -176,7 +175,7 @@ export class ProducerState {
     }
   }
 
-  /** Whether all of these sequences came before the remembered batches. */
+  /** Whether all of these sequences are known to be in the log, before the cached batches. */
   #isEarlier({ producerId, batches }: ProducerEntry, first: number, last: number): boolean {
     const [oldest] = batches
     const earlier = this.#earlier.get(producerId)
@@ -185,7 +184,7 @@ export class ProducerState {
     return back <= earlier && distance(first, last) < back
   }
 
-  /** Takes in the stamped batch at `at`, which the log has accepted. */
+  /** Updates the state with the batch at `at`, which the log has appended and assigned offsets to. */
   observe(bytes: Uint8Array, at: number, nowMs: number): void {
     const producerId = producerIdAt(bytes, at)
     const isTransactional = isTransactionalAt(bytes, at)
@@ -274,7 +273,7 @@ export class ProducerState {
     }
   }
 
-  /** Where a producer without state begins in the epoch, as far as that is known: at 0, or where it was when it expired. */
+  /** The expected first sequence of a producer without state: where it left off if it expired in this epoch, otherwise 0. */
   beginsAt(producerId: number, producerEpoch: number): number {
     const expired = this.#expired.get(producerId)
     const last = expired?.producerEpoch === producerEpoch ? expired.batches[0] : undefined
@@ -323,7 +322,7 @@ function isBeforeMarker({ marker }: ProducerEntry, { baseOffset }: ProducedBatch
   return marker !== undefined && baseOffset < marker.offset
 }
 
-/** From one sequence on to another. */
+/** The forward distance between two sequences, allowing for wraparound. */
 function distance(from: number, to: number): number {
   return (to - from) & 0x7fff_ffff
 }

@@ -1,4 +1,4 @@
-// What a partition knows of its producers, over truncations, restarts, deletions and damage.
+// A partition's producer state across truncations, restarts, deletions and corruption.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -33,7 +33,7 @@ test('producer state rolls back with the log', async () => {
   assert.deepEqual(await values(partition.fetch(at(0))), ['0:a', '1:b'])
 })
 
-test('the retry of a batch that is no longer remembered waits for the commit, as the others do', async () => {
+test('the retry of a batch that is no longer cached waits for the commit, like other duplicates', async () => {
   const { log, partition } = fixture()
   log.autoCommit = false
   for (let i = 0; i < 6; i++) produced(partition, batchOf([`${i}`], producer(i)))
@@ -78,7 +78,7 @@ test('a restart rebuilds producer state from a snapshot and what came after it',
   assert.equal(produced(restarted, batchOf(['y'], producer(sequence))).baseOffset, sequence)
 })
 
-test('the retry of a batch from before a snapshot answers when that was appended', async () => {
+test('the retry of a batch from before a snapshot returns its original log append time', async () => {
   const config = { 'message.timestamp.type': 'LogAppendTime' } as const
   const { log, partition } = fixture({ config })
   const original = produced(partition, batchOf(['a'], producer(0)))
@@ -103,7 +103,7 @@ test('without a usable snapshot the whole log is replayed', async () => {
   assert.equal(produced(restarted, batchOf(['b'], producer(7))).baseOffset, 7)
 })
 
-test('producer state is rebuilt once what was damaged can be read again', async () => {
+test('producer state is rebuilt once the damaged data is readable again', async () => {
   const { log, partition } = fixture()
   await produced(partition, batchOf(['a'], producer(0))).completed
   partition.close()
@@ -122,7 +122,7 @@ test('producer state is rebuilt once what was damaged can be read again', async 
   assert.equal(produced(again, batchOf(['a'], producer(0))).baseOffset, 0)
 })
 
-test('the log start can move past damage once a committed snapshot from there on is here', async () => {
+test('the log start can move past damage once a committed snapshot at or after it exists', async () => {
   const log = new ReplicatedLogDouble({ follower: true })
   for (let i = 0; i < 4; i++) {
     const batch = batchOf(['a'], producer(i))
@@ -151,7 +151,7 @@ test('the log start can move past damage once a committed snapshot from there on
   await moved
   assert.ok(isMoved)
   assert.equal(log.beforeLogStart(asOffset(2)), undefined)
-  // The rest is still damaged, and until it is healed nobody with an id can write.
+  // The rest is still damaged, so idempotent producers cannot write until it is repaired.
   assert.ok(!again.producers.isLoaded)
   log.read = read
   clock.stall(2_000)
@@ -159,7 +159,7 @@ test('the log start can move past damage once a committed snapshot from there on
   assert.ok(again.producers.isLoaded)
 })
 
-test('a deletion that a stopping node overtakes leaves the records, and with them what is known of producers', async () => {
+test('a deletion interrupted by shutdown keeps the records, and with them the producer state', async () => {
   const { log, partition } = fixture()
   await produced(partition, batchOf(['a'], producer(0))).completed
   const deleting = partition.deleteRecords(-1)
@@ -168,7 +168,7 @@ test('a deletion that a stopping node overtakes leaves the records, and with the
   assert.equal(log.logStart, 0)
 })
 
-test('the log start waits once nobody can keep what is known of producers', async () => {
+test('the log start does not move once producer state can no longer be saved', async () => {
   const store = new MemoryStore()
   const host = aloneOver(store)
   const opened = await host.open({
@@ -185,7 +185,7 @@ test('the log start waits once nobody can keep what is known of producers', asyn
   assert.equal(opened.logStart, 0)
 })
 
-test('producers are not forgotten because the clock was put forward', async () => {
+test('producers do not expire because the clock jumps forward', async () => {
   const { log, clock, partition } = fixture()
   await produced(partition, batchOf(['a'], producer(0))).completed
   clock.jump(10_000)
@@ -198,7 +198,7 @@ test('producers are not forgotten because the clock was put forward', async () =
 
 for (const lastSeenMs of [0, 2 * Date.UTC(2030, 0)]) {
   const when = new Date(lastSeenMs).getUTCFullYear()
-  test(`a retry is known after a restart though the clock said ${when} before; later it is forgotten`, async () => {
+  test(`a retry is recognised after a restart although the clock said ${when} before; later it expires`, async () => {
     const { log, partition } = fixture()
     await produced(partition, batchOf(['a'], producer(0))).completed
     for (const entry of partition.producers.state.entries()) entry.lastSeenMs = lastSeenMs
@@ -214,7 +214,7 @@ for (const lastSeenMs of [0, 2 * Date.UTC(2030, 0)]) {
   })
 }
 
-test('a retry is known after its records were deleted and the node restarted', async () => {
+test('a retry is recognised after its records were deleted and the node restarted', async () => {
   const { log, partition } = fixture()
   for (let i = 0; i < 3; i++) await produced(partition, batchOf(['a'], producer(i))).completed
   await produced(partition, batchOf(['other'])).completed
@@ -226,7 +226,7 @@ test('a retry is known after its records were deleted and the node restarted', a
   assert.equal(produced(restarted, batchOf(['b'], producer(3))).baseOffset, 4)
 })
 
-test('a partition that rests gets a snapshot, one that is busy does not', async () => {
+test('an idle partition gets a snapshot, a busy one does not', async () => {
   const { log, partition } = fixture()
   const latest = async () => (await log.snapshots.latest(log.logEnd.offset))?.at.offset
   const append = () => produced(partition, batchOf(['x'.repeat(700_000)])).completed
@@ -244,7 +244,7 @@ test('a partition that rests gets a snapshot, one that is busy does not', async 
   assert.equal(await latest(), 2)
 })
 
-test('a log in which the coordinator of groups writes gets snapshots too, so that a restart reads little of it', async () => {
+test("the group coordinator's log also gets snapshots, so that a restart replays little of it", async () => {
   const { log } = fixture()
   const latest = async () => (await log.snapshots.latest(log.logEnd.offset))?.at.offset
   const batch = batchOf(['offset'])
@@ -255,7 +255,7 @@ test('a log in which the coordinator of groups writes gets snapshots too, so tha
   assert.equal(await latest(), 10_000)
 })
 
-test('rebuilds of a node wait for each other', async () => {
+test('a node limits its concurrent rebuilds', async () => {
   const { log, partition } = fixture()
   await produced(partition, batchOf(['a'], producer(0))).completed
   const rebuilds = new Limiter(1)
@@ -269,7 +269,7 @@ test('rebuilds of a node wait for each other', async () => {
   assert.equal(produced(restarted, batchOf(['a'], producer(0))).baseOffset, 0)
 })
 
-/** As a follower that has two batches of the producer, the first of them committed. Snapshots are durable once `written` is called. */
+/** A follower with two batches of the producer, the first committed. Snapshots become durable only when `written` is called. */
 function followerWithSlowDisk() {
   const log = new ReplicatedLogDouble({ follower: true })
   const { partition } = fixture({ log })
@@ -279,7 +279,7 @@ function followerWithSlowDisk() {
   }
   replicate(0, 1, batchOf(['a'], producer(0)))
   log.commit()
-  // As the store does it: of several that come faster than they are written, the last one counts.
+  // As in the real store, if snapshots arrive faster than they are written, only the last one is kept.
   const { save } = log.snapshots
   let waiting: Parameters<typeof save> | undefined
   const written = Promise.withResolvers<boolean>()
@@ -305,7 +305,7 @@ async function retryAfterRestart(log: ReplicatedLogDouble): Promise<number> {
   return produced(restarted, batchOf(['a'], producer(0))).baseOffset
 }
 
-test('the log start waits for another snapshot where the log was cut back while one was written', async () => {
+test('the log start waits for a new snapshot if the log was truncated while one was written', async () => {
   const { log, replicate, write } = followerWithSlowDisk()
   replicate(1, 1, batchOf(['lost']))
   void log.beforeLogStart(asOffset(1))
@@ -317,7 +317,7 @@ test('the log start waits for another snapshot where the log was cut back while 
   assert.equal(await retryAfterRestart(log), 0)
 })
 
-test('the log start waits for the commit of the snapshot that took the place of its own', async () => {
+test('the log start waits for the commit of a snapshot that superseded the one it requested', async () => {
   const { log, partition, replicate, write } = followerWithSlowDisk()
   let isMoved = false
   void log.beforeLogStart(asOffset(1))?.then(() => (isMoved = true))
@@ -330,7 +330,7 @@ test('the log start waits for the commit of the snapshot that took the place of 
   assert.equal(await retryAfterRestart(log), 0)
 })
 
-test('a deletion that a new leader overtook leaves no snapshot that counts', async () => {
+test('a deletion interrupted by a leader change leaves no valid snapshot', async () => {
   const { log, partition, replicate, write } = followerWithSlowDisk()
   log.autoCommit = false
   log.lead()
@@ -346,7 +346,7 @@ test('a deletion that a new leader overtook leaves no snapshot that counts', asy
   assert.equal(await retryAfterRestart(log), 0)
 })
 
-test('the log start moves once the disk has room again, though nothing is appended', async () => {
+test('the log start moves once the disk has space again, even without appends', async () => {
   const store = new MemoryStore()
   const log = await aloneOver(store).open({
     id: asLogId('t-0'),
@@ -360,7 +360,7 @@ test('the log start moves once the disk has room again, though nothing is append
   const save = snapshots.save.bind(snapshots)
   let isFull = true
   snapshots.save = (position, bytes) => (isFull ? Promise.resolve(false) : save(position, bytes))
-  // As retention does, which goes from one partition to the next only when this is done.
+  // Like retention, which continues with the next partition only when this is done.
   let isMoved = false
   void log.advanceLogStart(asOffset(2)).then(() => (isMoved = true))
   const turns = async (): Promise<void> => {
@@ -369,14 +369,14 @@ test('the log start moves once the disk has room again, though nothing is append
   await turns()
   assert.ok(!isMoved)
   isFull = false
-  // As housekeeping does now and then.
+  // Housekeeping calls this periodically.
   partition.producers.saveWhereResting()
   await turns()
   assert.ok(isMoved)
   assert.equal(log.logStart, 2)
 })
 
-test('no more partitions read their logs at once for log starts than for rebuilds', async () => {
+test('log reads for moving the log start share the concurrency limit of rebuilds', async () => {
   const rebuilds = new Limiter(1)
   let reading = 0
   let most = 0
@@ -384,7 +384,7 @@ test('no more partitions read their logs at once for log starts than for rebuild
   for (let i = 0; i < 5; i++) {
     const { log, partition } = fixture({ rebuilds })
     await produced(partition, batchOf(['a'], producer(0))).completed
-    // As under load: something is always on its way.
+    // Simulate load, under which some batch is always uncommitted.
     log.autoCommit = false
     produced(partition, batchOf(['b'], producer(1)))
     const read = log.read.bind(log)

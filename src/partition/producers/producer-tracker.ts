@@ -1,9 +1,10 @@
-// Keeps a partition's producer state in step with its log: every batch the log takes is observed at once, whoever appended
-// it; a truncation or a restart rebuilds the state from the newest snapshot that the log still holds and the batch headers
-// after it. While it is not loaded, the partition takes no batch that carries a producer id, and has no last stable offset.
+// Keeps a partition's producer state in sync with its log. Every appended or replicated batch is applied at once. After a truncation
+// or restart, the state is rebuilt from the newest valid snapshot and the batch headers after it. Until it is loaded, the partition
+// rejects batches with a producer id and has no last stable offset.
 //
-// Invariant: once the log start has moved, a snapshot is there of a committed position at or above it, though it be empty: what
-// lay below is in no log any more. A replica that is installed gets the leader's (law R10), and its log may not be there yet.
+// Invariant: once the log start has moved, a snapshot (possibly empty) exists for a committed position at or above it, because the
+// records below are gone from every log. A replica that is installed from the leader gets the leader's snapshot (law R10), which may
+// be ahead of its log.
 
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
@@ -23,13 +24,13 @@ import { SequenceValidator } from './sequence-validator.ts'
 /** A restart replays at most about this much per partition. */
 const SNAPSHOT_BYTES = 16 * 1024 * 1024
 const SNAPSHOT_BATCHES = 10_000
-/** For a partition that rests. */
+/** The snapshot threshold for an idle partition. */
 const RESTING_SNAPSHOT_BYTES = 1024 * 1024
 /** At close, less than this is not worth a file. */
 const CLOSE_SNAPSHOT_BYTES = 256 * 1024
-/** A rebuild that failed is tried again when somebody needs it, but no sooner. */
+/** The minimum delay before a failed rebuild is retried on demand. */
 const REBUILD_RETRY_MS = 1_000
-/** For so long after a rebuild nobody is forgotten: longer than clients retry a batch. */
+/** No producer expires for this long after a rebuild, which is longer than clients retry a batch. */
 const KEPT_AFTER_REBUILD_MS = 3_600_000
 
 export class ProducerTracker {
@@ -41,38 +42,38 @@ export class ProducerTracker {
   readonly #rebuilds: Limiter
   readonly #snapshots: SavedProducers
   readonly #onLoaded: (() => void) | undefined
-  /** What the monotonic clock lacked to the time of day when the tracker began: expiry must not go by a clock that jumps. */
+  /** Wall-clock minus monotonic time at construction, so that expiry is immune to clock jumps. */
   readonly #beganMs: number
   /** The state covers the log up to here, exclusive. */
   #next: Offset = asOffset(0)
   #isLoaded = false
-  /** Since when, by the monotonic clock. */
+  /** Monotonic time at which the state finished loading. */
   #loadedSinceMs = 0
   #closed = false
-  /** A snapshot of what lies below is durable, and never truncated. */
+  /** A durable snapshot that can never be truncated covers the log below this offset. */
   #keptTo: Offset = asOffset(0)
-  /** By the monotonic clock: when the last rebuild failed. */
+  /** Monotonic time at which the last rebuild failed. */
   #failedAtMs: number | undefined
   #failedWithoutTransactions = false
-  /** Called back when the commit has moved, the log was truncated, or the tracker closes. */
+  /** Callbacks for when the high watermark moves, the log is truncated, or the tracker closes. */
   #waiting: (() => void)[] = []
-  /** Counts rebuilds, so that one that was overtaken by a truncation stops. */
+  /** The rebuild generation, so that a rebuild superseded by a truncation stops. */
   #rebuild = 0
   #rebuilding: Promise<void> = Promise.resolve()
-  /** All that is known of what lies below the log start is a snapshot of this position, which the log has not reached. */
+  /** Set if the only state for the records below the log start is a snapshot at this position, which the log has not reached yet. */
   #awaited: Position | undefined
   #bytesSinceSnapshot = 0
   #batchesSinceSnapshot = 0
-  /** `#bytesSinceSnapshot` when it was last looked at whether the partition rests. */
+  /** The value of `#bytesSinceSnapshot` at the last idle check. */
   #bytesWhenChecked = 0
 
   constructor(options: {
     readonly log: ReplicatedLog
     readonly clock: Clock
     readonly logger: Logger
-    /** Bounds how many partitions of a node rebuild their state, or that of an earlier offset, at once: each reads megabytes. */
+    /** Limits how many partitions of a node replay their logs at once, because each replay reads megabytes. */
     readonly rebuilds: Limiter
-    /** Of the formats that may be in the log's directory. */
+    /** The feature level whose formats the log's directory may hold. */
     readonly formatLevel: () => number
     /** Called at the end of each rebuild, but never from within the constructor. */
     readonly onLoaded?: () => void
@@ -93,17 +94,17 @@ export class ProducerTracker {
     this.#onLoaded = options.onLoaded
   }
 
-  /** Whether the state covers the whole log, so that sequences can be judged. */
+  /** Whether the state covers the whole log, so that sequences can be validated. */
   get isLoaded(): boolean {
     return this.#isLoaded
   }
 
-  /** The last rebuild could not read the log. */
+  /** True if the last rebuild could not read the log. */
   get hasFailed(): boolean {
     return this.#failedAtMs !== undefined
   }
 
-  /** The last rebuild that ended had met no transaction when it failed. This holds while it is retried. */
+  /** True if the last rebuild failed before it saw any transaction. Stays true during a retry. */
   get failedWithoutTransactions(): boolean {
     return this.#failedWithoutTransactions
   }
@@ -114,7 +115,7 @@ export class ProducerTracker {
     return oldest === undefined ? undefined : this.#nowMs() - oldest.startedMs
   }
 
-  /** Resolves when no rebuild is under way. One that failed is tried again: what was damaged may be healed by now (law R5). */
+  /** Resolves when no rebuild is running. Retries a failed one, because the damage may have been repaired since (law R5). */
   async settled(): Promise<void> {
     const failedAtMs = this.#failedAtMs ?? Infinity
     if (this.#clock.monotonicMs() - failedAtMs >= REBUILD_RETRY_MS) this.#startRebuild()
@@ -125,7 +126,7 @@ export class ProducerTracker {
   }
 
   onAppended(batches: Uint8Array): void {
-    // A rebuild reads up to the log end, so what arrives meanwhile is found there.
+    // A rebuild reads up to the log end, so it also picks up these batches.
     if (!this.#isLoaded) return this.#lookAgain()
     const nowMs = this.#nowMs()
     for (let at = 0; at < batches.length; at = batchEnd(batches, at)) {
@@ -141,18 +142,18 @@ export class ProducerTracker {
   }
 
   onTruncated(to: Position): void {
-    // Loaded, and nothing that was seen is gone: only an epoch start fell.
+    // No rebuild is needed if the truncation removed only an epoch start and no applied batch.
     if (this.#isLoaded && this.#next <= to.offset && to.epoch !== NO_EPOCH) return
     if (this.#isLoaded) this.judge.lost(to.offset)
     this.#startRebuild()
   }
 
   /**
-   * To be called now and then: a partition that got bytes since the last snapshot and rests now is worth one, so that a
-   * restart has little to replay even after a kill.
+   * Call periodically. Snapshots an idle partition that has grown since its last snapshot, so that a restart has little to replay
+   * even after a kill.
    */
   saveWhereResting(): void {
-    // A log start may wait for a disk that had no room, and where nothing is appended nobody else wakes it.
+    // A log start move may be waiting for disk space, and without appends nothing else would wake it.
     this.#wake()
     const bytes = this.#bytesSinceSnapshot
     const resting = bytes === this.#bytesWhenChecked
@@ -160,7 +161,10 @@ export class ProducerTracker {
     if (this.#isLoaded && resting && bytes >= RESTING_SNAPSHOT_BYTES) this.#saveSnapshotLater()
   }
 
-  /** A snapshot tells when producers were seen by the clock of another process, which may have been wrong. */
+  /**
+   * Expires idle producers, but not soon after a rebuild, because a snapshot's times come from another process whose clock may have
+   * been wrong.
+   */
   expire(expirationMs: number): void {
     const loadedMs = this.#clock.monotonicMs() - this.#loadedSinceMs
     if (!this.#isLoaded || loadedMs < Math.min(expirationMs, KEPT_AFTER_REBUILD_MS)) return
@@ -168,31 +172,31 @@ export class ProducerTracker {
   }
 
   /**
-   * To be called before records below `offset` go: what they alone say of their producers is kept in a snapshot past them, or
-   * else a restart would take a retry of theirs for something new. False when that could not be made durable.
+   * Call before deleting the records below `offset`. Saves a snapshot that covers them, or a restart would treat their retries as new
+   * batches. Returns false if the snapshot could not be made durable.
    */
   async keepPast(offset: Offset): Promise<boolean> {
     await this.settled()
-    // Where the log can't be read there is nothing to keep; producers with ids are refused then.
+    // If the log is unreadable there is no state to save, and idempotent producers are rejected anyway.
     return !this.#isLoaded || this.state.isEmpty || (await this.#keep(offset))
   }
 
   /**
-   * Every replica needs a snapshot of its own before its log start moves, whoever moves it (law R10). Undefined: there is one.
-   * Resolves, however long that takes, when there is one, or none can be made.
+   * Every replica needs its own snapshot before its log start moves, whoever moves it (law R10). Returns undefined if there is one
+   * already. Otherwise resolves, without a time limit, once there is one or none can be made.
    */
   beforeLogStart(offset: Offset): Promise<void> | undefined {
     if (offset <= this.#keptTo) return undefined
     return this.#keepWhenCommitted(offset)
   }
 
-  /** A follower is to be installed, and no snapshot could be read: there will be one once this replica knows its state. */
+  /** Called when a follower must be installed and no snapshot could be read. One is saved if this replica's state is loaded. */
   snapshotWanted(): boolean {
     if (this.#isLoaded) this.#saveSnapshotLater()
     return true
   }
 
-  /** The leader's snapshot is here. */
+  /** Called when the leader's snapshot has arrived. */
   onSnapshot(): void {
     if (!this.#isLoaded) this.#startRebuild()
   }
@@ -201,7 +205,7 @@ export class ProducerTracker {
     this.#lookAgain()
   }
 
-  /** The awaited snapshot counts now, or never will: the log went another way. */
+  /** Rebuilds once the log has reached the awaited snapshot's position, or has diverged past it. */
   #lookAgain(): void {
     const { logEnd } = this.#log
     if (this.#awaited === undefined) return
@@ -212,23 +216,23 @@ export class ProducerTracker {
   async #keepWhenCommitted(offset: Offset): Promise<void> {
     for (;;) {
       await this.settled()
-      // The process ends: the log start stays where it is.
+      // The process is shutting down. Never resolve, so that the log start stays where it is.
       if (this.#closed) return new Promise<void>(() => {})
       if (offset <= this.#keptTo || this.#coversWithoutState) return
       const rebuild = this.#rebuild
       if (this.#log.highWatermark >= offset && (await this.#keep(offset))) return
       if (rebuild !== this.#rebuild) continue
-      // For the commit, for room on the disk, or for another replica that heals what can't be read.
+      // Wait for the commit, for disk space, or for another replica to repair the unreadable data.
       await new Promise<void>((resolve) => this.#waiting.push(resolve))
     }
   }
 
-  /** False where there is no room for it, or the log went another way. */
+  /** Ensures a committed snapshot at or above `offset`. Returns false if the disk is full or the log was truncated meanwhile. */
   async #keep(offset: Offset): Promise<boolean> {
     const rebuild = this.#rebuild
     let found = await this.#snapshots.committed(offset)
     if (found === undefined && this.#isLoaded && (await this.#saveCommitted())) {
-      // Looked at again: a later one, which may be cut off, may have been written in its place.
+      // Look again, because a later snapshot, which could still be truncated, may have been written instead.
       found = await this.#snapshots.committed(offset)
     }
     if (found === undefined || rebuild !== this.#rebuild) return false
@@ -237,8 +241,8 @@ export class ProducerTracker {
   }
 
   /**
-   * The end of the log may never be committed before followers have room, for which records have to go: so it is left out. Where
-   * what is committed can't be read, it is the whole log after all, and counts once that is committed.
+   * Snapshots the state at the high watermark, because the log end may not commit until followers free disk space by deleting
+   * records. If the committed part is unreadable, snapshots the log end instead, which becomes valid once committed.
    */
   async #saveCommitted(): Promise<boolean> {
     const to = this.#log.highWatermark
@@ -249,7 +253,7 @@ export class ProducerTracker {
     return this.#isLoaded && this.#saveSnapshot()
   }
 
-  /** The snapshot that is awaited stands for all below its position; where nobody heals what can't be read, nothing can be kept. */
+  /** True if the log start may move without loaded state: an awaited snapshot covers it, or no other replica could repair this log. */
   get #coversWithoutState(): boolean {
     if (this.#isLoaded) return false
     return this.#awaited !== undefined || this.#log.isSoleVoter
@@ -288,7 +292,7 @@ export class ProducerTracker {
     return this.#snapshots.save(this.#log.logEnd.offset, this.state)
   }
 
-  /** Milliseconds since 1970, but for how far the clock was put forward or back meanwhile. */
+  /** Milliseconds since 1970, ignoring any clock jumps since construction. */
   #nowMs(): number {
     return this.#beganMs + this.#clock.monotonicMs()
   }
@@ -301,7 +305,7 @@ export class ProducerTracker {
     const rebuild = ++this.#rebuild
     if (this.#keptTo > this.#log.logEnd.offset) this.#keptTo = asOffset(0)
     this.#wake()
-    // Nothing was ever written: loaded at once. (Of a log that was deleted up to its end, a snapshot may still tell.)
+    // A log that was never written loads at once. (A log that was deleted up to its end may still have state in a snapshot.)
     if (this.#log.logEnd.offset === 0) {
       this.state.clear()
       this.#finish()
@@ -325,7 +329,7 @@ export class ProducerTracker {
       this.#awaited = known.at
       return this.#lookAgain()
     }
-    // Taken up again by `onSnapshot`.
+    // `onSnapshot` restarts the rebuild when the leader's snapshot arrives.
     if (known.kind === 'damaged' && this.#log.localStart > 0 && this.#giveUp()) return
     this.state.clear()
     let next = asOffset(this.#log.localStart)
@@ -341,12 +345,12 @@ export class ProducerTracker {
       if (rebuild !== this.#rebuild) return
       next = after
     }
-    // A marker may have been removed under the replay.
+    // Compaction may have removed a marker during the replay.
     if (tombstonesRemovedBelow !== this.#log.tombstonesRemovedBelow) return this.#replay(rebuild)
     this.#finish()
   }
 
-  /** What lies below the log start is not known here. True: the leader's snapshot will come. */
+  /** Reports that the state below the log start is lost. Returns true if the leader will send its snapshot. */
   #giveUp(): boolean {
     const comes = this.#log.needSnapshot()
     this.#logger.error('this replica lost the idempotent producer state for records below the log start offset', {

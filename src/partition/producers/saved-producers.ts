@@ -1,4 +1,4 @@
-// What is known of a partition's producers, as snapshots beside its log: which of them count, and how the next is made.
+// A partition's producer state snapshots, stored beside its log: finds the valid ones and writes new ones.
 
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
@@ -19,7 +19,7 @@ export type Restored =
   | { readonly kind: 'found'; readonly at: Position; readonly image: ProducerImage }
   | { readonly kind: 'awaited'; readonly at: Position }
   | { readonly kind: 'damaged' }
-  /** Nothing lies below the local start, or it was moved by a version that kept nothing where there was no producer. */
+  /** Nothing lies below the local log start, or an older version moved it without a snapshot because there were no producers. */
   | { readonly kind: 'none' }
 
 const READ_BYTES = 4 * 1024 * 1024
@@ -28,17 +28,17 @@ export class SavedProducers {
   readonly #log: ReplicatedLog
   readonly #logger: Logger
   readonly #formatLevel: () => number
-  /** Of the last one that this process has made durable. */
+  /** The position of the last snapshot that this process made durable. */
   #durable: Position | undefined
 
-  /** `formatLevel`: of what may be written to the log's directory. */
+  /** `formatLevel` returns the feature level whose formats may be written to the log's directory. */
   constructor(log: ReplicatedLog, logger: Logger, formatLevel: () => number) {
     this.#formatLevel = formatLevel
     this.#log = log
     this.#logger = logger
   }
 
-  /** The newest that the log holds the position of, and that checks. */
+  /** Finds the newest intact snapshot whose position is in the log. */
   async newest(): Promise<Restored> {
     const { held, ahead, read } = await this.#log.snapshots.survey()
     for (const at of held.toReversed()) {
@@ -60,36 +60,36 @@ export class SavedProducers {
     const ledger = image.ledger ?? emptyLedger(offset)
     const open = ledger.open.map((one) => ({ ...one, startedMs: Math.min(one.startedMs, nowMs) }))
     state.ledger.restore({ ...ledger, open })
-    // Compaction stops at the last stable offset, so these have ended, and a replay may never meet their markers.
+    // Compaction stops at the last stable offset, so these transactions have ended, but a replay may never see their markers.
     if (offset < this.#log.tombstonesRemovedBelow) state.ledger.endAll(offset)
   }
 
-  /** Where the newest ends that is durable and never truncated, if that is at or above `offset`. */
+  /** The offset of the newest durable snapshot at a committed position, or undefined if there is none at or above `offset`. */
   async committed(offset: Offset): Promise<Offset | undefined> {
     const found = await this.#log.snapshots.latest(this.#log.highWatermark)
     if (found === undefined || found.at.offset < offset) return undefined
     if (decodeProducerSnapshot(found.bytes) === undefined) return undefined
     const isKnown = this.#durable !== undefined && comparePositions(this.#durable, found.at) === 0
-    // Anew: the process that wrote it may have ended before its name was durable.
+    // Write it again, because the process that wrote it may have died before its directory entry was durable.
     return isKnown || (await this.#write(found.at, found.bytes)) ? found.at.offset : undefined
   }
 
-  /** `state` covers the log up to `end`. False: there is no room for it. */
+  /** Saves `state`, which covers the log up to `end`. Returns false if the disk is full. */
   save(end: Offset, state: ProducerState): Promise<boolean> {
     const { epochs, logEnd } = this.#log
-    // Of the epoch of the last record: an epoch that began right there may not be committed when the records are.
+    // Use the last record's epoch, because an epoch that starts exactly at `end` may still be uncommitted when the records are.
     const at = end === 0 ? logEnd : { epoch: epochs.epochAt(asOffset(end - 1)), offset: end }
     return this.#write(at, encodeProducerSnapshot(state, this.#formatLevel()))
   }
 
-  /** A later one may be written in its place: that makes the names of all that are there durable. */
+  /** The store may write a later snapshot instead, which still makes the directory entries of all existing ones durable. */
   async #write(at: Position, bytes: Uint8Array): Promise<boolean> {
     const isDurable = await this.#log.snapshots.save(at, bytes)
     if (isDurable) this.#durable = at
     return isDurable
   }
 
-  /** The state at a committed offset: of the newest snapshot below, and what came after it. Undefined: it can't be read. */
+  /** Rebuilds the state at a committed offset from the newest snapshot below it and the later batches. Undefined if unreadable. */
   async stateAt(end: Offset, nowMs: number): Promise<ProducerState | undefined> {
     const known = await this.#log.snapshots.latest(end)
     const image = known === undefined ? undefined : decodeProducerImage(known.bytes)
@@ -106,18 +106,18 @@ export class SavedProducers {
         next = read.next
       }
     } catch (error) {
-      // Damaged, or closed.
+      // The log is damaged or closed.
       if (error instanceof StoreError) return undefined
       throw error
     }
-    // A marker may have been removed under the replay.
+    // Compaction may have removed a marker during the replay.
     if (tombstonesRemovedBelow !== this.#log.tombstonesRemovedBelow) return this.stateAt(end, nowMs)
     state.ledger.markCommitted(end)
     return state
   }
 }
 
-/** Whole batches below `below`; undefined when the local start moved past `from` meanwhile. */
+/** Reads complete batches from `from` up to `below`. Returns undefined if the local log start moved past `from` meanwhile. */
 export async function readOrSkip(log: ReplicatedLog, from: Offset, below: Offset): Promise<StoredBytes | undefined> {
   try {
     return await log.read({ from, below, maxBytes: READ_BYTES })

@@ -1,5 +1,5 @@
-// Whether a batch of an idempotent producer is the next one, came before, or came too early: by what the log holds of the producer, and by
-// what it lacks but will get (`missing-batches.ts`).
+// Decides whether an idempotent producer's batch is next in sequence, a duplicate, or too early. It uses the producer state, and the
+// batches that are missing but will be retried (`missing-batches.ts`).
 
 import type { Offset } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -8,12 +8,12 @@ import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { MissingBatches } from './missing-batches.ts'
 import type { ProducerState, SequenceCheck } from './producer-state.ts'
 
-/** Of a partition's leaders. In a later one, a producer may have come to another node before. */
+/** A partition's first leader epoch. In later epochs, a producer may have sent batches to another node before. */
 const FIRST_EPOCH = 1
 
 export type ProducerCheck =
   | SequenceCheck
-  /** It follows one that was refused and will come again. */
+  /** The batch follows one that was rejected and will be retried. */
   | { readonly kind: 'early'; readonly error: ErrorCode; readonly detail: string }
 
 export interface SequenceJudgeOptions {
@@ -32,7 +32,7 @@ export class SequenceValidator {
     this.#options = options
   }
 
-  /** Judges a batch with a producer id before it is appended; only while `isLoaded`. `startsAtZero`: as in `ProducerState.check`. */
+  /** Validates a batch with a producer id before its append. Requires `isLoaded`. For `startsAtZero`, see `ProducerState.check`. */
   check(batch: Uint8Array, startsAtZero = false): ProducerCheck {
     const producerId = producerIdAt(batch, 0)
     const verdict = this.#options.state.check(batch, 0, startsAtZero)
@@ -58,8 +58,8 @@ export class SequenceValidator {
   }
 
   /**
-   * The batch, perhaps of a producer with an id, was not taken, and may be when it comes again. `error`: what the producer is told,
-   * where that passes by itself.
+   * Records that a batch was rejected and may be accepted on retry. `error` is the producer's error code if it is transient. Batches
+   * without a producer id are ignored.
    */
   refused(batch: Uint8Array, error: ErrorCode | undefined): void {
     const producerId = producerIdAt(batch, 0)
@@ -89,11 +89,11 @@ export class SequenceValidator {
     }
   }
 
-  /** A batch came into the log, and the state has observed it. */
+  /** Call after a batch was appended and applied to the producer state. */
   appended(batches: Uint8Array, at: number, nowMs: number): void {
     if (this.#missing.size === 0) return
     if (!isControlAt(batches, at)) return this.#missing.found(batches, at, nowMs)
-    // What is missing of an ended transaction never comes. A marker that began its epoch ended only earlier ones.
+    // Missing batches of an ended transaction will never arrive. A marker that started a new epoch ended only earlier epochs.
     const producerId = producerIdAt(batches, at)
     const epoch = producerEpochAt(batches, at)
     const entry = this.#options.state.get(producerId)

@@ -8,14 +8,14 @@ import type { SegmentInfo } from '../../storage/store.ts'
 
 export class FutureSegments {
   readonly #clock: Clock
-  /** By the end of the segment: the wall-clock time by which it had been written. */
+  /** By segment end offset, the wall-clock time by which the segment had been written. */
   #writtenMs: ReadonlyMap<Offset, number> = new Map()
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
-  /** The segments, none with a timestamp later than the time when this node first saw it end where it does. */
+  /** Returns the segments with each maximum timestamp capped at the time this node first saw the segment's current end. */
   clamped(segments: readonly SegmentInfo[]): readonly SegmentInfo[] {
     const nowMs = this.#clock.nowMs()
     const writtenMs = new Map<Offset, number>()

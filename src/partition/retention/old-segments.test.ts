@@ -1,4 +1,4 @@
-// What goes from a disk because the bucket has it, and what goes for good, counted over both.
+// Local retention of tiered segments, and total retention across local disk and tiered storage.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -13,13 +13,13 @@ import { batchOf, fixture, NOW_MS } from '../testing/fixture.ts'
 
 const SECOND = 1000
 
-/** Has copies of the segments that it is given. */
+/** A fake remote log with copies of the given segments. */
 class Bucket implements RemoteLog {
   state: TierState | undefined
   segments: readonly SegmentInfo[] = []
   asked = 0
   isDown = false
-  /** Called while it is asked. */
+  /** A hook that runs during each query. */
   meanwhile = (): void => {}
   abortedIn = () => Promise.resolve([])
   verifiedUpTo: RemoteLog['verifiedUpTo'] = (_from, to) => Promise.resolve(to)
@@ -40,7 +40,7 @@ class Bucket implements RemoteLog {
     this.asked++
     await Promise.resolve()
     if (this.isDown) throw new ObjectStoreError('unavailable', 'the store is down')
-    // Another manifest was in force before it was read to its end.
+    // Simulates a manifest that was replaced before it was fully read.
     for (const segment of this.segments.slice(0, 2)) wanted(segment)
     const last = this.segments.findIndex((segment) => !wanted(segment))
     this.meanwhile()
@@ -69,7 +69,7 @@ async function tiered(copied: number, config: Partial<TopicConfigs>) {
   return { log, clock, partition, bucket, size, starts }
 }
 
-test('a disk lets go of what the bucket has, once it is past local.retention.ms', async () => {
+test('tiered segments are deleted locally once they are past local.retention.ms', async () => {
   const { clock, partition, starts } = await tiered(3, { 'local.retention.ms': 2 * SECOND })
   clock.stall(3 * SECOND)
   assert.equal(await partition.applyRetention(), true)
@@ -80,7 +80,7 @@ test('a disk lets go of what the bucket has, once it is past local.retention.ms'
   assert.equal(await partition.applyRetention(), false)
 })
 
-test('a disk lets go by local.retention.bytes, or by what holds for the whole log, followers too', async () => {
+test('local deletion follows local.retention.bytes or the overall limit, on followers too', async () => {
   const first = await tiered(4, {})
   first.partition.config = { ...first.partition.config, 'local.retention.bytes': 3 * first.size }
   first.log.loseLeadership()
@@ -94,7 +94,7 @@ test('a disk lets go by local.retention.bytes, or by what holds for the whole lo
   assert.deepEqual(starts(), [0, 2])
 })
 
-test('nothing goes from a disk that the bucket may not have', async () => {
+test('no segment is deleted locally unless tiered storage certainly has it', async () => {
   const { log, clock, partition, bucket, starts } = await tiered(3, { 'local.retention.ms': 0 })
   const keep = async (why: string) => {
     assert.equal(await partition.applyRetention(), false, why)
@@ -122,7 +122,7 @@ test('nothing goes from a disk that the bucket may not have', async () => {
   assert.deepEqual(starts(), [0, 3])
 })
 
-test('for room on a full disk half of what the bucket has goes, and then half of the rest', async () => {
+test('a full disk deletes half of its tiered segments, and then half of the rest', async () => {
   const { log, partition, bucket, starts } = await tiered(4, { 'local.retention.ms': -1 })
   const all = bucket.segments
   bucket.keep(all, 2)
@@ -136,7 +136,7 @@ test('for room on a full disk half of what the bucket has goes, and then half of
   }
 })
 
-test('retention counts what is in the bucket and on the disk once', async () => {
+test('retention counts a segment that is both local and tiered once', async () => {
   const { partition, bucket, size, starts } = await tiered(4, { 'local.retention.bytes': 0 })
   await partition.applyRetention()
   assert.deepEqual(starts(), [0, 4])
@@ -147,7 +147,7 @@ test('retention counts what is in the bucket and on the disk once', async () => 
   assert.equal(await keeping(4 * size + 1), false)
   assert.equal(await keeping(4 * size), true)
   assert.deepEqual(starts(), [1, 4])
-  // The manifest has yet to follow: what is gone does not count for what stays.
+  // The manifest is not updated yet, but deleted segments must not count towards the retained size.
   assert.equal(await keeping(4 * size), false)
   assert.equal(await keeping(3 * size), true)
   assert.deepEqual(starts(), [2, 4])
@@ -156,7 +156,7 @@ test('retention counts what is in the bucket and on the disk once', async () => 
   assert.deepEqual(starts(), [2, 4])
 })
 
-test('what had to be read from the bucket twice counts once', async () => {
+test('a segment that is listed twice from tiered storage counts once', async () => {
   const { partition, size, starts } = await tiered(4, { 'local.retention.bytes': 0 })
   await partition.applyRetention()
   partition.config = { ...partition.config, 'retention.bytes': 2 * size }
@@ -164,12 +164,12 @@ test('what had to be read from the bucket twice counts once', async () => {
   assert.deepEqual(starts(), [3, 4])
 })
 
-test('a segment that is in the bucket in part counts there alone', async () => {
+test('a partly tiered segment counts only in tiered storage', async () => {
   const { log, partition, bucket, size, starts } = await tiered(4, { 'local.retention.bytes': 0 })
   await produced(partition, batchOf(['5'])).completed
   await produced(partition, batchOf(['6'])).completed
   assert.deepEqual(log.segments().at(-1)?.bytes, 2 * size)
-  // As another leader had it, whose segments began elsewhere.
+  // Uploaded by another leader, whose segment boundaries differed.
   const last = { baseOffset: asOffset(4), endOffset: asOffset(6), maxTimestampMs: NOW_MS }
   bucket.keep([...bucket.segments, { ...last, bytes: 2 * size }])
   partition.config = { ...partition.config, 'retention.bytes': 5 * size }
@@ -177,7 +177,7 @@ test('a segment that is in the bucket in part counts there alone', async () => {
   assert.deepEqual(starts(), [1, 5])
 })
 
-test('by time, what is in the bucket goes first, and asks the bucket only when it may be due', async () => {
+test('time retention deletes tiered segments first, and queries the store only when one may be due', async () => {
   const { clock, partition, bucket, starts } = await tiered(3, { 'local.retention.ms': 0 })
   clock.stall(5 * SECOND)
   partition.config = { ...partition.config, 'retention.ms': 6 * SECOND }
@@ -194,7 +194,7 @@ test('by time, what is in the bucket goes first, and asks the bucket only when i
   assert.deepEqual(starts(), [5, 5])
 })
 
-test('while nothing can be copied, what retention still wants stays on the disk, and no more', async () => {
+test('while uploads fail, the disk keeps exactly what retention requires', async () => {
   const { clock, partition, bucket, starts } = await tiered(0, {
     'retention.ms': 10 * SECOND,
     'local.retention.ms': SECOND,
@@ -210,7 +210,7 @@ test('while nothing can be copied, what retention still wants stays on the disk,
   assert.deepEqual(starts(), [2, 2])
 })
 
-test('where what is on the disk is too much already, the bucket need not answer', async () => {
+test('if local data alone exceeds the limit, retention works without the object store', async () => {
   const { partition, bucket, size, starts } = await tiered(2, { 'local.retention.bytes': 0 })
   await partition.applyRetention()
   bucket.isDown = true
@@ -222,7 +222,7 @@ test('where what is on the disk is too much already, the bucket need not answer'
   assert.deepEqual(starts(), [3, 3])
 })
 
-test('nothing is deleted by what is not known for sure', async () => {
+test('nothing is deleted on uncertain information', async () => {
   const { log, partition, bucket, size, starts } = await tiered(4, { 'local.retention.bytes': 0 })
   await partition.applyRetention()
   partition.config = { ...partition.config, 'retention.bytes': 2 * size }
@@ -242,7 +242,7 @@ test('nothing is deleted by what is not known for sure', async () => {
   assert.deepEqual(starts(), [0, 4])
 })
 
-test('DeleteRecords reaches below what is on the disk, and above', async () => {
+test('DeleteRecords works below and above the local log start', async () => {
   const { partition, starts } = await tiered(4, { 'local.retention.bytes': 0 })
   await partition.applyRetention()
   const deleted = async (to: number): Promise<Offset | number> => (await partition.deleteRecords(to)).logStart

@@ -1,6 +1,6 @@
-// What of a partition is old enough to go: from the log, wherever its records are, or from this replica's disk, since the bucket has them.
-// As in Kafka, `local.retention.*` takes nothing that is not in the bucket (KIP-405). `retention.*` takes records that are past it whether
-// they have been copied or not, so that a bucket that can't be reached fills no disk with what nobody wants to keep.
+// Decides which segments of a partition to delete: from the whole log, local or tiered, or only from this replica's disk because
+// tiered storage has them. As in Kafka, `local.retention.*` deletes only uploaded segments (KIP-405). `retention.*` deletes expired
+// records whether or not they were uploaded, so that an unreachable object store does not fill the disk with them.
 
 import { assert } from '../../base/assert.ts'
 import { localRetentionOf } from '../../base/config/tiered-topics.ts'
@@ -22,7 +22,7 @@ type LocalLimits = Limits &
     'local.retention.bytes' | 'local.retention.ms' | 'remote.log.copy.disable' | 'remote.storage.enable'
   >
 
-/** What it asks the replica. */
+/** The parts of the replica that retention reads. */
 type Replica = Pick<ReplicatedLog, 'epochs' | 'highWatermark' | 'localStart' | 'logEnd' | 'logStart' | 'segments'>
 
 export class OldSegments {
@@ -31,9 +31,9 @@ export class OldSegments {
   readonly #older: RemoteLog | undefined
   readonly #untimed: UntimedSegments
   readonly #future: FutureSegments
-  /** Of those in the bucket. */
+  /** Tracks the segments without timestamps in tiered storage. */
   readonly #untimedOlder: UntimedSegments
-  /** The first one in the bucket, as long as that begins there: it alone says on most days that nothing is to be done. */
+  /** Caches the first tiered segment while the tier's start is unchanged. Usually it alone shows that nothing has expired. */
   #first: { readonly start: Offset; readonly segment: SegmentInfo } | undefined
 
   constructor(log: Replica, clock: Clock, older: RemoteLog | undefined) {
@@ -45,14 +45,14 @@ export class OldSegments {
     this.#untimedOlder = new UntimedSegments(clock)
   }
 
-  /** To be called from time to time, on followers too: one of them may lead by the time. */
+  /** Tracks the age of segments without timestamps. Call it periodically, on followers too, since they may become leader. */
   look(): void {
     this.#untimed.look(this.#log.segments())
   }
 
   /**
-   * Up to where this replica may let go of its records: the bucket has them, and they are past `local.retention.*`. Undefined: of none,
-   * or it can't be told now.
+   * The offset up to which this replica may delete local segments, because they are tiered and past `local.retention.*`. Undefined if
+   * there are none, or it cannot be determined now.
    */
   toRelease(config: LocalLimits): Offset | undefined {
     return this.#pastLocalRetention(config, this.#alsoInBucket())
@@ -71,7 +71,7 @@ export class OldSegments {
 
   #pastLocalRetention(config: LocalLimits, upTo: Offset | undefined): Offset | undefined {
     if (!isCopied(config)) return undefined
-    // Also before the first upload, so that time counts from the write.
+    // Runs even before the first upload, so that age counts from the write.
     const segments = this.#future.clamped(this.#log.segments())
     if (upTo === undefined) return undefined
     const limits = localRetentionOf(config)
@@ -86,14 +86,14 @@ export class OldSegments {
     })
   }
 
-  /** A new replica may skip the records below it, which are in the bucket (KIP-1023). */
+  /** The end of tiered storage. A new replica may skip the records below it (KIP-1023). */
   remoteEnd(config: LocalLimits): Offset | undefined {
     const end = isCopied(config) ? this.#alsoInBucket() : undefined
-    // The high watermark of a new leader may lag, and an install must not end up between two of the bucket's objects.
+    // A new leader's high watermark may lag, and a replica must not be installed at an offset between two tiered objects.
     return end === this.#older?.state?.end.offset ? end : undefined
   }
 
-  /** The older half of what the bucket has too, whatever `local.retention.*` says: the disk has no room for new records. */
+  /** For a full disk: the end of the older half of the local segments that are also tiered, regardless of `local.retention.*`. */
   toMakeRoom(): Offset | undefined {
     const upTo = this.#alsoInBucket()
     if (upTo === undefined) return undefined
@@ -102,8 +102,9 @@ export class OldSegments {
   }
 
   /**
-   * How far local segments may be released, after a read from the store has shown their objects. `wanted` is `toRelease` or `toMakeRoom`.
-   * It is asked again after the reads, since the log and its configs may have changed. Undefined: nothing may be released.
+   * How far local segments may be deleted, after reads from the object store have confirmed their copies. `wanted` is `toRelease` or
+   * `toMakeRoom`, and is called again after the reads, since the log and its configs may have changed. Undefined if nothing may be
+   * deleted.
    */
   async verified(wanted: () => Offset | undefined): Promise<Offset | undefined> {
     const asked = wanted()
@@ -117,7 +118,7 @@ export class OldSegments {
     return to
   }
 
-  /** Up to there this replica could do without its records. */
+  /** The offset below which this replica's committed records are also in tiered storage. */
   #alsoInBucket(): Offset | undefined {
     const state = this.#older?.state
     if (state === undefined || !this.#isSafe(state)) return undefined
@@ -126,7 +127,10 @@ export class OldSegments {
     return offset < highWatermark ? offset : highWatermark
   }
 
-  /** The new log start by `retention.*`; undefined when everything stays, or it can't be told now. Fails with ObjectStoreError. */
+  /**
+   * The new log start offset under `retention.*`. Undefined if nothing has expired or it cannot be determined now. Fails with
+   * ObjectStoreError.
+   */
   async expired(config: Limits): Promise<Offset | undefined> {
     const { logStart, localStart, highWatermark } = this.#log
     const segments = this.#log.segments()
@@ -139,7 +143,7 @@ export class OldSegments {
     if (rules.retentionMs < 0 && rules.retentionBytes < 0) return undefined
     if (localStart <= logStart) return retainedFrom({ ...rules, segments, logStart, highWatermark })
     const state = this.#older?.state
-    // The metadata has yet to say where the records below the local start are, or the leader has to leave out what the log has lost.
+    // Wait until the metadata locates the records below the local log start, or the leader has removed lost records from the tier.
     if (state === undefined || !this.#isSafe(state)) return undefined
     const own = segments.flatMap((segment) => beyond(segment, state.end.offset))
     const bytes = state.bytes + bytesOfSegments(own)
@@ -148,12 +152,12 @@ export class OldSegments {
     return walk !== undefined && walk.end > logStart ? walk.end : undefined
   }
 
-  /** Undefined: the first one stays, or the bucket has changed meanwhile. */
+  /** Applies retention to the tiered segments. Undefined if the first one is retained, or the tier changed meanwhile. */
   async #throughOlder(state: TierState, newWalk: () => RetentionWalk): Promise<RetentionWalk | undefined> {
     const { start, end, bytes, manifest } = state
     const first = this.#first
     if (first?.start === start && !newWalk().passes(first.segment)) return undefined
-    // Where size alone takes all of it, the bucket need not be asked, which may be out of reach.
+    // If the size limit alone deletes all tiered data, skip the object store, which may be unreachable.
     const whole = newWalk()
     const maxTimestampMs = Infinity
     if (whole.passes({ baseOffset: start, endOffset: end.offset, bytes, maxTimestampMs })) {
@@ -162,7 +166,7 @@ export class OldSegments {
     let walk = newWalk()
     let seen: SegmentInfo[] = []
     await this.#older?.oldest((segment) => {
-      // Where something had to be read again, it begins again.
+      // The listing restarts from the beginning after a retry, so restart the walk too.
       if (segment.baseOffset <= (seen.at(-1)?.baseOffset ?? -1)) {
         walk = newWalk()
         seen = []
@@ -173,7 +177,7 @@ export class OldSegments {
     this.#untimedOlder.look(seen)
     const [oldest] = seen
     this.#first = oldest === undefined ? undefined : { start, segment: oldest }
-    // Bytes and segments of two manifests don't belong together.
+    // Discard the result if the manifest changed, because its size and its segments would not match.
     return this.#older?.state?.manifest === manifest ? walk : undefined
   }
 
@@ -182,8 +186,8 @@ export class OldSegments {
   }
 
   /**
-   * The bucket has the same records as this log, from its beginning here on. After an accepted loss others may stand at these offsets
-   * (law R1).
+   * True if tiered storage has the same records as this log, from the local log start on. After an accepted data loss, the log may
+   * have different records at these offsets (law R1).
    */
   #isSafe({ start, end }: TierState): boolean {
     const { epochs, localStart, logEnd } = this.#log
@@ -193,7 +197,7 @@ export class OldSegments {
 
 const isCopied = (config: LocalLimits): boolean => config['remote.storage.enable'] && !config['remote.log.copy.disable']
 
-/** What of a segment is not in the bucket. Its bytes count there if it begins there, as in Kafka, so that none counts twice. */
+/** The segment, unless it is fully tiered. As in Kafka, one that starts in the tier counts 0 local bytes, so that none counts twice. */
 function beyond(segment: SegmentInfo, tierEnd: Offset): readonly SegmentInfo[] {
   if (segment.endOffset <= tierEnd) return []
   return segment.baseOffset >= tierEnd ? [segment] : [{ ...segment, bytes: 0 }]

@@ -1,4 +1,4 @@
-// Retention by time and size, at segment borders and below the high watermark.
+// Retention by time and size, at segment boundaries and below the high watermark.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -25,36 +25,36 @@ const base = {
   retentionBytes: -1,
 }
 
-test('without limits everything stays', () => {
+test('without limits nothing is deleted', () => {
   assert.equal(retainedFrom({ ...base, nowMs: 1e15 }), undefined)
 })
 
-test('by time: a segment goes when its newest record is older than retention.ms', () => {
+test('by time: a segment is deleted when its newest record is older than retention.ms', () => {
   assert.equal(retainedFrom({ ...base, retentionMs: 2000 }), undefined)
   assert.equal(retainedFrom({ ...base, retentionMs: 1999 }), 10)
   assert.equal(retainedFrom({ ...base, retentionMs: 999 }), 20)
   assert.equal(retainedFrom({ ...base, nowMs: 4000, retentionMs: 999 }), 25)
 })
 
-test('by size: the oldest go while what remains is at least retention.bytes', () => {
+test('by size: the oldest segments are deleted while at least retention.bytes remain', () => {
   assert.equal(retainedFrom({ ...base, retentionBytes: 151 }), undefined)
   assert.equal(retainedFrom({ ...base, retentionBytes: 150 }), 10)
   assert.equal(retainedFrom({ ...base, retentionBytes: 50 }), 20)
   assert.equal(retainedFrom({ ...base, retentionBytes: 0 }), 25)
 })
 
-test('nothing above the high watermark goes, and a young segment holds back older ones', () => {
+test('nothing above the high watermark is deleted, and a recent segment protects expired ones after it', () => {
   assert.equal(retainedFrom({ ...base, nowMs: 1e9, retentionMs: 0, highWatermark: asOffset(19) }), 10)
   const mixed = [segment(0, 10, 5000), segment(10, 20, 1000), segment(20, 25, 6000)]
   assert.equal(retainedFrom({ ...base, segments: mixed, nowMs: 6000, retentionMs: 2000 }), undefined)
 })
 
-test('a log start inside a segment stays until that whole segment goes', () => {
+test('a log start inside a segment stays until that whole segment is deleted', () => {
   assert.equal(retainedFrom({ ...base, logStart: asOffset(5), retentionMs: 2000 }), undefined)
   assert.equal(retainedFrom({ ...base, logStart: asOffset(5), retentionMs: 1999 }), 10)
 })
 
-test('a segment in which compaction left no record goes with the next one, and holds up none', () => {
+test('a segment emptied by compaction is deleted with the next one, and blocks none', () => {
   const compacted = [segment(0, 10, -1), segment(10, 20, 2000), segment(20, 25, 6000)]
   const input = { ...base, segments: compacted, nowMs: 6000 }
   assert.equal(retainedFrom({ ...input, retentionMs: 3999 }), 20)
@@ -63,14 +63,14 @@ test('a segment in which compaction left no record goes with the next one, and h
   assert.equal(retainedFrom({ ...input, retentionMs: 4000, retentionBytes: 201 }), undefined)
 })
 
-test('new records without a time do not go with a backfill that follows them', () => {
+test('new records without a timestamp are not deleted with a backfill that follows them', () => {
   const segments = [{ ...segment(0, 10, -1), firstTimestampMs: -1 }, segment(10, 20, 2000)]
   const input = { ...base, segments, nowMs: 6000, retentionMs: 1000 }
   assert.equal(retainedFrom({ ...input, untimedAgeMs: () => 1000 }), undefined)
   assert.equal(retainedFrom({ ...input, untimedAgeMs: () => 1001 }), 20)
 })
 
-test('records without a time go once their segment has been seen for longer than retention.ms', async () => {
+test('records without a timestamp expire once their segment has been seen for longer than retention.ms', async () => {
   const time = new FakeClock()
   const seen = new UntimedSegments(time.clock)
   const ended = segment(0, 10, -1)
@@ -84,17 +84,17 @@ test('records without a time go once their segment has been seen for longer than
   assert.equal(await retained(0, ended, segment(10, 15, -1)), undefined)
   assert.equal(await retained(1000, ended, segment(10, 20, -1)), undefined)
   assert.equal(await retained(1001, ended, segment(10, 20, -1)), 10)
-  // The last one has grown since.
+  // The last segment has grown since.
   assert.equal(await retained(2000, segment(10, 20, -1)), undefined)
   assert.equal(await retained(2001, segment(10, 20, -1)), 20)
 })
 
-test('records without a time that were there before the start are as old as their file', () => {
+test('records without a timestamp from before startup take the age of their file', () => {
   const time = new FakeClock()
   const seen = new UntimedSegments(time.clock)
   const nowMs = time.clock.nowMs()
   const old = { ...segment(0, 10, -1), writtenMs: nowMs - 1001 }
-  // A clock that was put back since tells nothing.
+  // A write time in the future, after the clock was set back, is ignored.
   const future = { ...segment(10, 20, -1), writtenMs: nowMs + 5000 }
   seen.look([old, future])
   assert.deepEqual([seen.ageMs(old), seen.ageMs(future)], [1001, 0])

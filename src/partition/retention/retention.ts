@@ -1,6 +1,6 @@
-// Which segments have outlived a limit of time or size: of the whole log, then the leader moves the log start to a segment's end and the
-// log does the rest on every replica (law R10), or of what one replica keeps on its disk. Rules from Kafka's
-// `UnifiedLog.deleteOldSegments`.
+// Finds the segments that exceed a time or size limit, by the rules of Kafka's `UnifiedLog.deleteOldSegments`. For the whole log, the
+// leader then moves the log start to a segment's end and every replica follows (law R10). The same rules apply to one replica's local
+// retention.
 
 import { asOffset, type Offset } from '../../base/brand.ts'
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
@@ -14,12 +14,12 @@ export interface RetentionLimits {
 }
 
 interface RetentionRules extends RetentionLimits {
-  /** Of all segments. */
+  /** The total size of all segments. */
   readonly bytes: number
   readonly nowMs: number
-  /** Nothing goes that ends above it. */
+  /** No segment that ends above this offset is deleted. */
   readonly upTo: Offset
-  /** Of a segment without a timestamp: how old it is at least, where that is known. */
+  /** Returns the minimum age of a segment without timestamps, if known. */
   readonly untimedAgeMs?: ((segment: SegmentInfo) => number) | undefined
 }
 
@@ -29,7 +29,7 @@ export interface RetentionInput extends Omit<RetentionRules, 'bytes' | 'upTo'> {
   readonly highWatermark: Offset
 }
 
-/** The new log start, or undefined when everything stays. Only whole segments below the high watermark go. */
+/** The new log start offset, or undefined if nothing has expired. Only whole segments below the high watermark are deleted. */
 export function retainedFrom(input: RetentionInput): Offset | undefined {
   const { segments, logStart, highWatermark } = input
   const walk = new RetentionWalk({ ...input, bytes: bytesOfSegments(segments), upTo: highWatermark })
@@ -39,7 +39,7 @@ export function retainedFrom(input: RetentionInput): Offset | undefined {
 
 type RetentionConfigs = Pick<TopicConfigs, 'cleanup.policy' | 'retention.bytes' | 'retention.ms'>
 
-/** Whether what expired under one config has expired under the other too. */
+/** Whether both configs have the same retention settings. */
 export const isSameRetention = (a: RetentionConfigs, b: RetentionConfigs): boolean =>
   a['retention.ms'] === b['retention.ms'] &&
   a['retention.bytes'] === b['retention.bytes'] &&
@@ -48,9 +48,9 @@ export const isSameRetention = (a: RetentionConfigs, b: RetentionConfigs): boole
 export const bytesOfSegments = (segments: readonly SegmentInfo[]): number =>
   segments.reduce((bytes, segment) => bytes + segment.bytes, 0)
 
-/** Is shown segment after segment, the oldest first, until one stays. */
+/** Applies the retention rules to one segment after another, oldest first, until one is retained. */
 export class RetentionWalk {
-  /** Of the last segment that goes. */
+  /** The end offset of the last segment to delete. */
   end = asOffset(0)
   readonly #rules: RetentionRules
   #excess: number
@@ -65,7 +65,7 @@ export class RetentionWalk {
     for (const segment of segments) if (!this.passes(segment)) return
   }
 
-  /** Whether those after it are to be looked at: it goes, or goes with the next one. */
+  /** Returns true if the walk continues, because this segment is deleted or would be deleted with the next one. */
   passes(segment: SegmentInfo): boolean {
     const { nowMs, retentionMs, retentionBytes, untimedAgeMs, upTo } = this.#rules
     if (this.#stopped) return false
@@ -73,8 +73,8 @@ export class RetentionWalk {
     const isTimed = segment.maxTimestampMs >= 0
     const ageMs = isTimed ? nowMs - segment.maxTimestampMs : (untimedAgeMs?.(segment) ?? 0)
     const tooOld = retentionMs >= 0 && ageMs > retentionMs
-    // A segment in which compaction left no record goes with the next one. Records that never had a timestamp don't: the next
-    // segment's timestamps may be those of a backfill, and say nothing about when these were written.
+    // A segment that compaction emptied is deleted with the next one. Records that never had a timestamp are not, because the next
+    // segment may be a backfill whose timestamps say nothing about when these were written.
     const asNext = retentionMs >= 0 && !isTimed && segment.firstTimestampMs !== -1
     if (segment.endOffset > upTo || (!tooLarge && !tooOld && !asNext)) {
       this.#stopped = true

@@ -1,6 +1,6 @@
-// How old records are that carry no time, as some clients send them: retention.ms would keep them for ever. What counts is how long their
-// segment has ended where it ends, as far as this node has seen, and before its start the time at which the file was last written, as in
-// Kafka. So they may stay longer than retention.ms, never shorter.
+// Estimates the age of records without timestamps, which some clients send and retention.ms would otherwise keep for ever. Age counts
+// from when this node first saw the segment's current end or, for data from before startup, from the file's modification time, as in
+// Kafka. So such records may be kept longer than retention.ms, but never shorter.
 
 import type { Offset } from '../../base/brand.ts'
 import type { Clock } from '../../env/env.ts'
@@ -8,14 +8,14 @@ import type { SegmentInfo } from '../../storage/store.ts'
 
 export class UntimedSegments {
   readonly #clock: Clock
-  /** By the end of the segment, of those without a timestamp; by the monotonic clock. */
+  /** For segments without timestamps, by end offset: the monotonic time from which their age counts. */
   #sinceMs: ReadonlyMap<Offset, number> = new Map()
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
-  /** Is told the segments of the log from time to time. */
+  /** Call periodically with the log's segments. */
   look(segments: readonly SegmentInfo[]): void {
     const untimed = segments.filter(({ maxTimestampMs, bytes }) => maxTimestampMs < 0 && bytes > 0)
     if (untimed.length === 0 && this.#sinceMs.size === 0) return
@@ -24,7 +24,7 @@ export class UntimedSegments {
     )
   }
 
-  /** At least so old; 0 where it was not seen yet. */
+  /** The segment's minimum age, or 0 if it has not been seen yet. */
   ageMs({ endOffset }: SegmentInfo): number {
     const nowMs = this.#clock.monotonicMs()
     return nowMs - (this.#sinceMs.get(endOffset) ?? nowMs)

@@ -1,4 +1,4 @@
-// Test support: what tests ask of a partition, and what they make of the answers.
+// Test support: helpers that send requests to a partition and unpack the results.
 
 import assert from 'node:assert/strict'
 import { asOffset, type Offset } from '../../base/brand.ts'
@@ -26,7 +26,7 @@ export function produced(
   return { ...result, baseOffset, completed: completed(partition, result) }
 }
 
-/** How its commit ended. */
+/** Resolves with the error code of the batch's commit. */
 export function completed(partition: Partition, accepted: ProduceAccepted): Promise<ErrorCode> {
   return new Promise((settle) => {
     onceSafe(partition.log, accepted, (outcome) => settle(commitErrorCode(outcome)))

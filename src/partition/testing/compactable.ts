@@ -40,7 +40,7 @@ export class Machine {
 
   flush: () => Promise<void> = () => Promise.resolve()
 
-  /** All written, in segments. */
+  /** Waits until everything is written to segment files. */
   async settle(): Promise<void> {
     await this.flush()
     await this.simulation.run({ untilMs: this.simulation.nowMs + 300 })
@@ -69,7 +69,7 @@ export function append(log: StoredLog, entries: readonly Entry[], options: Batch
 
 export const value = (i: number): string => `value ${i} `.padEnd(150, '.')
 
-/** Puts what was written into sealed segments: the last one is never compacted. */
+/** Appends large records to seal the earlier segments, because the active segment is never compacted. */
 export async function seal(machine: Machine, log: StoredLog): Promise<void> {
   append(log, [{ key: 'last', value: 'x'.repeat(700) }])
   await machine.settle()

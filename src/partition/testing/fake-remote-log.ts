@@ -1,4 +1,4 @@
-// Test support: older records that a test slows down and lets fail.
+// Test support: a fake tiered storage log whose reads a test can delay or fail.
 
 import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
@@ -11,7 +11,7 @@ export class FakeRemoteLog implements RemoteLog {
   readonly #copy = new ReplicatedLogDouble()
   readonly end: Offset
   failure: Error | undefined
-  /** Reads wait for it. */
+  /** If set, reads wait for this promise. */
   bucket: Promise<void> | undefined
   reads = 0
   aborted: readonly AbortedRange[] = []

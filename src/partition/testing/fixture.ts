@@ -58,7 +58,7 @@ export function batchOf(
   )
 }
 
-/** As a producer with acks=all sends it. */
+/** Wraps the records in an acks=all produce request. */
 export function request(records: Uint8Array | null) {
   return { records, acks: -1, inSyncReplicas: 1, zstdAllowed: true }
 }

@@ -15,13 +15,13 @@ const MAGIC = 0x43485458
 const VERSION = 1
 const CRC_BYTES = 4
 
-/** One `.txnindex` file. It only grows, so the file may be longer than a checkpoint says. */
+/** Describes one `.txnindex` file. Files are append-only, so one may be longer than a checkpoint says. */
 export interface TxnIndexSummary {
   /** The offset of its first marker, which names the file. */
   readonly base: Offset
   lastMarker: Offset
   firstOffsetMin: Offset
-  /** Of its last entry. */
+  /** The last stable offset in the file's last entry. */
   lastStableOffset: Offset
   length: number
   crc: number
@@ -29,7 +29,7 @@ export interface TxnIndexSummary {
 
 export interface AbortedCheckpoint {
   readonly at: Position
-  /** By producer id, the first offset of each transaction that is open there, ascending. */
+  /** By producer id, the first offset of each transaction that is open at `at`, ascending. */
   readonly open: ReadonlyMap<number, Offset>
   readonly files: readonly TxnIndexSummary[]
 }

@@ -1,7 +1,7 @@
-// Keeps a replica's list of aborted transactions up to date with its log (decision 0037). The list is a function of the local batches
-// alone, and follows the log apart from the producer state: after an install, that state begins at a snapshot above the first batch.
+// Keeps a replica's list of aborted transactions up to date with its log (decision 0037). The list depends only on the local batches.
+// It is maintained separately from the producer state, which after an install starts at a snapshot above the first batch.
 //
-// Invariant: while loaded, every aborted transaction with a batch from the local start up to the log end is listed.
+// Invariant: while loaded, every aborted transaction with a batch between the local log start and the log end is listed.
 
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
@@ -24,7 +24,7 @@ import { AbortedList, type AbortedListImage } from './aborted-list.ts'
 /** A restart scans at most about this much of a log that has transactions. */
 const CHECKPOINT_BYTES = 32 * 1024 * 1024
 const CHECKPOINT_BATCHES = 20_000
-/** For a partition that is idle or closes, less than this is not worth a checkpoint. */
+/** For an idle or closing partition, fewer new bytes than this are not worth a checkpoint. */
 const IDLE_CHECKPOINT_BYTES = 256 * 1024
 const LOAD_RETRY_MS = 1_000
 
@@ -42,21 +42,21 @@ export class AbortedIndex {
   readonly #options: AbortedIndexOptions
   readonly #log: ReplicatedLog
   #status: 'unloaded' | 'loading' | 'loaded' | 'closed' = 'unloaded'
-  /** Replaced by every load, which thereby cancels the work that belongs to the previous one. */
+  /** Replaced by every load, which cancels any work on the previous list. */
   #list: AbortedList
   /** By producer id, the first local offset of its open transaction, ascending. */
   #open = new Map<number, Offset>()
   /** The list covers the log up to here, exclusive. */
   #next = asOffset(0)
-  /** Of the index files, when the list was loaded. */
+  /** The generation of the index files when the list was loaded. */
   #generation = 0
   #loading: Promise<void> = Promise.resolve()
-  /** By the monotonic clock. */
+  /** Monotonic time at which the last load failed. */
   #failedAtMs: number | undefined
-  /** A log without transactions gets no files. */
+  /** True once the log has had a transaction. Until then no index files are written. */
   #isUsed = false
   #isSaveDue = false
-  /** Taken at the log end, and written once that is committed. */
+  /** A checkpoint taken at the log end, to be written once that position is committed. */
   #pending: (AbortedCheckpoint & AbortedListImage) | undefined
   #isSaving = false
   #bytesSinceSave = 0
@@ -77,7 +77,7 @@ export class AbortedIndex {
     return this.#failedAtMs !== undefined
   }
 
-  /** Of the transactions that have a local batch and no local marker. */
+  /** The lowest first offset among the transactions that have a local batch and no local marker. */
   get firstOpenOffset(): Offset | undefined {
     return this.#open.values().next().value
   }
@@ -103,7 +103,7 @@ export class AbortedIndex {
     return this.#loading
   }
 
-  /** Those that overlap the offsets from `from` up to, but excluding, `to`. Fails with StoreError if the index does not cover them. */
+  /** The aborted transactions that overlap [`from`, `to`). Fails with StoreError if the index does not cover that range. */
   search(from: Offset, to: Offset): readonly AbortedRange[] | Promise<readonly AbortedRange[]> {
     const list = this.#list
     this.#checkCovers(list, from, to)
@@ -135,7 +135,7 @@ export class AbortedIndex {
     if (this.#pending !== undefined || this.#isSaveDue) this.#save()
   }
 
-  /** Compaction has left no abort marker below `end` but those at the offsets `kept`, which are ascending. */
+  /** Call after compaction. The only abort markers left below `end` are at the ascending offsets `kept`. */
   onCompacted(end: Offset, kept: readonly Offset[]): void {
     if (!this.isLoaded || !this.#isUsed) return
     let next = 0
@@ -143,12 +143,12 @@ export class AbortedIndex {
       while ((kept[next] ?? Infinity) < base) next++
       return lastMarker < end && (kept[next] ?? Infinity) > lastMarker
     })
-    // Also because a checkpoint below a removed marker is of no use.
+    // Save even if no file was dropped, because a checkpoint below a removed marker is unusable.
     this.#isSaveDue = true
     this.#save()
   }
 
-  /** To be called now and then: deletes what the local start has passed, and saves an idle partition's index. */
+  /** Call periodically. Deletes index files below the local log start, and checkpoints an idle partition's index. */
   maintain(): void {
     void this.load()
     if (!this.isLoaded || !this.#isUsed) return
@@ -190,7 +190,7 @@ export class AbortedIndex {
     this.#batchesSinceSave = 0
   }
 
-  /** For a log without a marker. */
+  /** Loads without a scan, for a log that has no markers. */
   #loadEmpty(open: readonly Pick<AbortedRange, 'producerId' | 'firstOffset'>[]): Promise<void> {
     for (const { producerId, firstOffset } of open) this.#open.set(producerId, firstOffset)
     this.#next = this.#log.logEnd.offset
@@ -218,7 +218,7 @@ export class AbortedIndex {
     this.#next = checkpoint?.at.offset ?? asOffset(0)
     if (checkpoint === undefined) this.#skipIfNoLocalMarker()
     while (this.#next < log.logEnd.offset) {
-      // The markers of what is open may be gone with the records below the local start.
+      // The markers of open transactions may have been deleted with the records below the local log start.
       if (this.#next < log.localStart) this.#open.clear()
       const from = asOffset(Math.max(this.#next, log.localStart))
       const read = await readOrSkip(log, from, log.logEnd.offset)
@@ -231,7 +231,7 @@ export class AbortedIndex {
     }
     const isCurrent = this.#generation === log.txnIndex.generation
     if (isCurrent && tombstonesRemovedBelow === log.tombstonesRemovedBelow) return this.#finishLoad()
-    // A repair or a compaction changed the bytes under the scan.
+    // A repair or a compaction changed the log during the scan.
     this.#reset()
     void this.load()
   }
@@ -250,7 +250,7 @@ export class AbortedIndex {
     if (checkpoint === undefined) return undefined
     const { at, open, files } = checkpoint
     if (!log.epochs.holds(at, log.logEnd.offset) || at.offset < log.localStart) return undefined
-    // A scan from there could miss a removed marker, and take that producer's next transaction for part of the open one.
+    // A scan from this checkpoint could miss a removed marker, and merge that producer's next transaction into the open one.
     if (open.size > 0 && at.offset < log.tombstonesRemovedBelow) return undefined
     return (await list.restore(files)) ? checkpoint : undefined
   }

@@ -23,7 +23,7 @@ interface IndexFile extends TxnIndexSummary {
   buffer: Uint8Array | undefined
 }
 
-/** The list at one moment, to be saved later. */
+/** A snapshot of the list, to be saved later. */
 export interface AbortedListImage {
   readonly files: readonly TxnIndexSummary[]
   readonly changed: TxnIndexUpdate['changed']
@@ -33,7 +33,7 @@ export class AbortedList {
   readonly #store: Pick<TxnIndexStore, 'readFile'>
   /** All but the last are full. */
   #files: IndexFile[] = []
-  /** By base offset, how much of each file that is in memory is on disk too. */
+  /** By base offset, how many bytes of each in-memory file are also on disk. */
   readonly #savedBytes = new Map<Offset, number>()
   /** Least recently read first. */
   readonly #cache = new Map<IndexFile, Uint8Array>()
@@ -42,7 +42,7 @@ export class AbortedList {
     this.#store = store
   }
 
-  /** False if the last file, which is still appended to, is missing or corrupt. */
+  /** Restores the list from a checkpoint. Returns false if the last file, which is still appended to, is missing or corrupt. */
   async restore(files: readonly TxnIndexSummary[]): Promise<boolean> {
     const restored = files.map((file): IndexFile => ({ ...file, buffer: undefined }))
     const last = restored.at(-1)
@@ -85,7 +85,7 @@ export class AbortedList {
     file.lastStableOffset = lastStableOffset
   }
 
-  /** Those that overlap the offsets from `from` up to, but excluding, `to`. Rejects with StoreError `corrupt` for a bad file. */
+  /** The aborted transactions that overlap [`from`, `to`). Rejects with StoreError `corrupt` for a bad file. */
   search(from: Offset, to: Offset): TxnIndexEntry[] | Promise<TxnIndexEntry[]> {
     const found: TxnIndexEntry[][] = []
     const files = this.#overlapping(from, to)
@@ -97,7 +97,7 @@ export class AbortedList {
     return found.flat()
   }
 
-  /** Forgets whole files. True if there was one. */
+  /** Removes the obsolete files from the list. Returns true if there were any. */
   drop(isObsolete: (file: Readonly<TxnIndexSummary>) => boolean): boolean {
     const obsolete = new Set(this.#files.filter(isObsolete))
     if (obsolete.size === 0) return false
@@ -118,7 +118,7 @@ export class AbortedList {
     return { files: this.#files.map((file) => ({ ...file })), changed }
   }
 
-  /** The image is on disk, so its full files leave memory. */
+  /** Call once the image is on disk. Its full files are then evicted from memory. */
   markSaved({ changed }: AbortedListImage): void {
     for (const { base, bytes } of changed) {
       const file = this.#files.findLast((one) => one.base === base)

@@ -1,4 +1,4 @@
-// Tells which of the batches that were read belong to aborted transactions.
+// Matches batches to aborted transactions.
 
 import * as header from '../../records/batch-header.ts'
 import type { AbortedRange } from '../../replicated-log/remote-log.ts'
@@ -15,7 +15,7 @@ export class AbortedSet {
     if (!header.isTransactionalAt(bytes, at) || header.isControlAt(bytes, at)) return undefined
     const offset = header.baseOffsetAt(bytes, at)
     const ranges = this.#byProducer.get(header.producerIdAt(bytes, at)) ?? []
-    // One producer's transactions follow one another.
+    // Binary search works because one producer's transactions never overlap.
     let low = 0
     let high = ranges.length
     while (low < high) {
@@ -29,8 +29,8 @@ export class AbortedSet {
 }
 
 /**
- * Those of the transactions that have a batch in the chunks, by first offset. Compaction may have removed the marker of any other, and a
- * consumer that never meets the marker would discard that producer's later, committed records.
+ * The aborted transactions that have a batch in `chunks`, sorted by first offset. The others are left out because compaction may have
+ * removed their markers, and a consumer that never sees the marker would discard that producer's later, committed records.
  */
 export function abortedAmong(aborted: readonly AbortedRange[], chunks: readonly Uint8Array[]): readonly AbortedRange[] {
   if (aborted.length === 0) return aborted

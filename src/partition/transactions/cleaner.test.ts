@@ -14,7 +14,7 @@ import { abortedAmong } from './aborted-set.ts'
 
 const ABORTED = [{ producerId: 2, firstOffset: asOffset(2), lastOffset: asOffset(3) }]
 
-test('aborted records go at once, and a marker one horizon after the last batch of its transaction', async () => {
+test('aborted records are removed at once, and a marker one delete horizon after its last batch', async () => {
   const machine = new Machine()
   const log = await machine.open()
   for (const [producerId, key, committed] of [

@@ -1,6 +1,6 @@
-// What one compaction knows about transactions. Aborted records go in the first pass that meets them. A marker goes one delete horizon
-// after the last batch of its transaction, emptied batches included: a replay would otherwise open a transaction that never ends.
-// Law R10 covers a removed marker as it covers a removed tombstone.
+// Transaction handling for one compaction pass. Aborted records are removed by the first pass that sees them. A marker is removed one
+// delete horizon after the last batch of its transaction, including emptied batches, or a replay would open a transaction that never
+// ends. Law R10 covers a removed marker as it covers a removed tombstone.
 
 import type { Offset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
@@ -11,29 +11,29 @@ import type { StoredBytes } from '../../storage/store.ts'
 import { AbortedSet } from './aborted-set.ts'
 
 export interface CompactedTransactions {
-  /** Fails with StoreError. */
+  /** The aborted transactions that overlap [`from`, `to`). Fails with StoreError. */
   abortedIn(from: Offset, to: Offset): readonly AbortedRange[] | Promise<readonly AbortedRange[]>
   /** Whether a replay needs the batch or marker at this offset for the sequence and epochs of a producer that has not expired. */
   isRemembered(producerId: number, baseOffset: Offset): boolean
 }
 
-/** `begins`: it gets a new delete horizon. `waits`: for the horizon that it has. */
+/** What compaction does with a marker. `begins` gives it a new delete horizon, `waits` keeps it until its horizon, `goes` removes it. */
 export type MarkerFate = 'stays' | 'begins' | 'waits' | 'goes'
 
 export class TransactionCleaner {
   readonly #transactions: CompactedTransactions
   #aborted = new AbortedSet([])
   #lastMarkerOffset = -1
-  /** By producer id, of the transaction whose marker comes next: whether one of its batches stays. Absent: it has none. */
+  /** By producer id, whether any batch of its current transaction was retained. Absent if no batch was seen. */
   readonly #hasBatchLeft = new Map<number, boolean>()
-  /** The offsets of the abort markers that stay, ascending. */
+  /** The offsets of the retained abort markers, ascending. */
   readonly abortsKept: Offset[] = []
 
   constructor(transactions: CompactedTransactions) {
     this.#transactions = transactions
   }
 
-  /** To be called after each read, before its batches are judged. */
+  /** Loads the aborted transactions for a read. Call it before examining that read's batches. */
   async prepare(from: Offset, { chunks, next }: StoredBytes): Promise<void> {
     if (!chunks.some(hasTransactionalBatch)) return
     this.#aborted = new AbortedSet(await this.#transactions.abortedIn(from, next))
@@ -48,17 +48,17 @@ export class TransactionCleaner {
     return this.#transactions.isRemembered(producerId, header.baseOffsetAt(bytes, at))
   }
 
-  /** While keys are collected. The last marker stays, so that a reader at the end of the log has a batch to reach. */
+  /** Call for each marker during the key scan. The last marker is retained, so that a reader at the log end has a batch to reach. */
   noteMarker(offset: Offset): void {
     this.#lastMarkerOffset = offset
   }
 
-  /** While segments are rewritten, for each transactional data batch. */
+  /** Call for each transactional data batch while segments are rewritten. */
   noteBatch(producerId: number, isKept: boolean): void {
     this.#hasBatchLeft.set(producerId, isKept || this.#hasBatchLeft.get(producerId) === true)
   }
 
-  /** While segments are rewritten, for each control batch. Markers from `removableBelow` on stay, since another replica needs them. */
+  /** Call for each control batch while segments are rewritten. Markers from `removableBelow` on are retained for other replicas. */
   fateOfMarker(
     bytes: Uint8Array,
     at: number,

@@ -9,9 +9,9 @@ export interface OpenTransaction {
   readonly producerId: number
   producerEpoch: number
   readonly firstOffset: Offset
-  /** Of its last record so far. */
+  /** The offset of the transaction's last record so far. */
   lastOffset: Offset
-  /** Milliseconds since 1970, on this node, when its first batch arrived. */
+  /** Wall-clock time at which its first batch reached this node. */
   readonly startedMs: number
 }
 
@@ -31,12 +31,15 @@ export interface LedgerImage {
 export class TransactionLedger {
   /** By producer id, ascending by first offset. */
   readonly #open = new Map<number, OpenTransaction>()
-  /** Ascending in both offsets: a transaction that lies within a later one never decides the LSO, and is left out. */
+  /**
+   * Transactions whose marker may be uncommitted, ascending in both offsets. One nested in a later one never decides the LSO and is
+   * omitted.
+   */
   #ending: EndingTransaction[] = []
   #lastMarkerOffset = NO_MARKER
   #recordsEnd = asOffset(0)
 
-  /** The log never had a transaction. */
+  /** True if the log has never had a transaction. */
   get isUnused(): boolean {
     return this.#lastMarkerOffset === NO_MARKER && this.#open.size === 0
   }
@@ -45,7 +48,7 @@ export class TransactionLedger {
     return this.#lastMarkerOffset
   }
 
-  /** From here on, the log has only markers and the records of aborted or open transactions. */
+  /** The offset from which the log has only markers and the records of aborted or open transactions. */
   get recordsEnd(): Offset {
     return this.#recordsEnd
   }
@@ -79,12 +82,12 @@ export class TransactionLedger {
     this.#ending = this.#ending.filter(({ markerOffset }) => markerOffset >= highWatermark)
   }
 
-  /** Records that consumers receive reach up to `end`. */
+  /** Notes that consumer-visible records extend up to `end`. */
   addRecords(end: Offset): void {
     if (end > this.#recordsEnd) this.#recordsEnd = end
   }
 
-  /** `batch`: the transaction as it would be if it began with the batch. */
+  /** Opens or extends a transaction. `batch` describes the transaction as if it began with this batch. */
   addBatch(batch: OpenTransaction): void {
     const open = this.#open.get(batch.producerId)
     if (open === undefined) {
@@ -109,7 +112,7 @@ export class TransactionLedger {
     this.#ending.push({ firstOffset, markerOffset })
   }
 
-  /** For transactions that are known to have ended at or after `offset`, with markers that compaction may have removed. */
+  /** Ends all open transactions. For those known to have ended at or after `offset`, whose markers compaction may have removed. */
   endAll(offset: Offset): void {
     for (const { lastOffset } of this.#open.values()) {
       this.addRecords(asOffset(lastOffset + 1))
@@ -136,7 +139,7 @@ export class TransactionLedger {
   }
 }
 
-/** Of a log that had no transaction below `end`. */
+/** The ledger of a log that had no transaction below `end`. */
 export function emptyLedger(end: Offset): LedgerImage {
   return { open: [], ending: [], lastMarkerOffset: NO_MARKER, recordsEnd: end }
 }

@@ -26,7 +26,7 @@ test('only the first batch of a transaction needs a join, and only a committed m
   assert.equal(sendBatch(partition, dataBatch(1, 'late', 2)), NOT_ENOUGH_REPLICAS)
 })
 
-test('its own marker and a leader change void a join, the marker of the previous transaction does not', async () => {
+test("a join is invalidated by its own marker or a leader change, but not by the previous transaction's marker", async () => {
   const { log, partition } = fixture()
   const overtaken = joinAt(partition, 10)
   await endAt(partition, 11)
@@ -76,7 +76,7 @@ test('the retries of an uncommitted marker wait for it, but a new coordinator wr
   }
 })
 
-test('a sequence from before the marker is no duplicate, and a failed join is not overtaken', async () => {
+test('a sequence from before the marker is no duplicate, and later batches do not overtake a failed join', async () => {
   const { partition } = fixture()
   const failed = { kind: 'refused', error: NOT_ENOUGH_REPLICAS, message: null } as const
   assert.equal(sendBatch(partition, dataBatch(1, 'a'), failed), NOT_ENOUGH_REPLICAS)
@@ -93,7 +93,7 @@ test('a sequence from before the marker is no duplicate, and a failed join is no
   assert.equal(sendBatch(partition, dataBatch(1, 'new', 7), joinAt(partition, 20)), NONE)
 })
 
-test('a forgotten producer continues anywhere after a marker, but at 0 in version 2', async () => {
+test('an expired producer may continue at any sequence after a marker, but only at 0 in version 2', async () => {
   const { partition } = fixture()
   await endAt(partition, 1)
   const sent = { ...request(dataBatch(1, 'a', 9)), join: joinAt(partition, 2) }
@@ -101,7 +101,7 @@ test('a forgotten producer continues anywhere after a marker, but at 0 in versio
   assert.equal(partition.produce(sent).kind, 'accepted')
 })
 
-test('an orphan is aborted only as it was listed, and a later epoch never adopts its records', async () => {
+test('an orphan is aborted only if unchanged since it was listed, and a later epoch never adopts its records', async () => {
   const { clock, partition } = fixture()
   const { transactions, producers } = partition
   sendBatch(partition, dataBatch(1, 'a'), joinAt(partition, 10))

@@ -1,6 +1,6 @@
-// A partition's part in transactions, on its leader: which batch may begin one, and which marker may end one. The epoch rules are those
-// of Kafka's `ProducerAppendInfo`. Version 1 keeps one producer epoch over many transactions, so joins and markers are also ordered by
-// their positions in the coordinator's log; those are known only for the present leader epoch.
+// The partition leader's side of transactions: which batch may begin one, and which marker may end one. The epoch rules are those of
+// Kafka's `ProducerAppendInfo`. Transaction version 1 keeps one producer epoch over many transactions, so joins and markers are also
+// ordered by their positions in the coordinator's log. Those positions are known only for the current leader epoch.
 
 import { assert } from '../../base/assert.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
@@ -31,9 +31,9 @@ import type { ProducerTracker } from '../producers/producer-tracker.ts'
 import type { OpenTransaction } from './ledger.ts'
 
 const PRODUCER_EPOCH_MAX = 0x7fff
-/** Of a marker that no coordinator decided: it voids every join that is under way. */
+/** The position for a marker that no coordinator decided, which invalidates every in-flight join. */
 const AFTER_ALL_JOINS: CoordinatorPosition = { coordinatorEpoch: Infinity, offset: Infinity }
-/** Orders of expired producers are swept once there are this many more than twice the producers. */
+/** Entries of expired producers are swept once the map exceeds twice the number of producers by this many. */
 const SWEEP_SLACK = 64
 
 export const LEVEL_REQUIRED = `transactions need feature level ${Level.TRANSACTIONS}; run "chronik cluster upgrade"`
@@ -50,7 +50,7 @@ export interface ParticipantOptions {
   readonly producers: ProducerTracker
   readonly clock: Clock
   readonly logger: Logger
-  /** Of this node's data directory. */
+  /** The feature level of this node's data directory. */
   readonly formatLevel: () => number
   readonly isReadOnly: () => boolean
   readonly forgetCopiedProducers: () => void
@@ -70,7 +70,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     this.#producers = options.producers
   }
 
-  /** The data directory has the feature level. */
+  /** True if the data directory's feature level supports transactions. */
   get isEnabled(): boolean {
     return this.#options.formatLevel() >= Level.TRANSACTIONS
   }
@@ -84,7 +84,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     return { producerId, producerEpoch, leaderEpoch: role.epoch, logEndOffset: logEnd.offset }
   }
 
-  /** Undefined: the transactional batch may be appended, in this same turn. */
+  /** Returns undefined if the transactional batch may be appended, which must then happen in the same event loop turn. */
   admit(batch: Uint8Array, join: VerifiedJoin | undefined): TransactionalRefusal | undefined {
     if (!this.isEnabled) return refusal(ErrorCode.NOT_ENOUGH_REPLICAS, LEVEL_REQUIRED)
     const unavailable = this.#unavailable()
@@ -124,7 +124,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     if (unavailable !== ErrorCode.NONE) return unavailable
     const obsolete = this.#obsolete(marker)
     if (obsolete === ErrorCode.NONE) return this.#writeOnce(marker)
-    // The coordinator gives the marker up, so what the refusal rests on must be committed.
+    // The coordinator abandons the marker on this error, so the state that causes the error must be committed first.
     const error = commitErrorCode(await this.#log.whenCommitted(this.#log.logEnd))
     return error === ErrorCode.NONE ? obsolete : error
   }
@@ -139,7 +139,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     })
   }
 
-  /** Refused if the transaction has grown since it was listed: the new batch may belong to the producer's next transaction. */
+  /** Fails if the transaction has grown since it was listed, because the new batch may belong to the producer's next transaction. */
   async abortOrphan(listed: UnendedTransaction): Promise<ErrorCode> {
     const unavailable = this.#unavailable(listed.leaderEpoch)
     if (unavailable !== ErrorCode.NONE) return unavailable
@@ -151,7 +151,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     return isSame ? this.#outcomeOf(this.#abort(open)) : ErrorCode.INVALID_TXN_STATE
   }
 
-  /** Every error that it returns is retriable. */
+  /** Why this partition cannot take part in transactions now, or NONE. Every such error is retriable. */
   #unavailable(leaderEpoch = -1): ErrorCode {
     const notLeader = checkLeader(this.#log.role, leaderEpoch)
     if (notLeader !== ErrorCode.NONE) return notLeader
@@ -162,7 +162,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     return isBlocked ? ErrorCode.NOT_ENOUGH_REPLICAS : ErrorCode.NONE
   }
 
-  /** The marker of the producer's previous transaction often arrives while a join waits, and does not void it. */
+  /** The marker of the producer's previous transaction often arrives while a join waits, and does not invalidate it. */
   #isValid({ guard, position }: VerifiedJoin, producer: ProducerAtEpoch): boolean {
     const isOfBatch = guard.producerId === producer.producerId && guard.producerEpoch === producer.producerEpoch
     if (!isOfBatch || guard.leaderEpoch !== this.#log.role.epoch) return false
@@ -178,7 +178,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     const entry = state.get(producerId)
     if (entry === undefined) return ErrorCode.NONE
     if (producerEpoch < entry.producerEpoch) return ErrorCode.INVALID_PRODUCER_EPOCH
-    // In version 2, what is open in the marker's own epoch is the next transaction.
+    // In version 2, a transaction that is open in the marker's own epoch is already the next one.
     const isNextOpen =
       marker.transactionVersion === 2 &&
       producerEpoch < PRODUCER_EPOCH_MAX &&
@@ -191,7 +191,10 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     return isFenced ? ErrorCode.TRANSACTION_COORDINATOR_FENCED : ErrorCode.NONE
   }
 
-  /** A coordinator retries every few seconds while the log can't commit, and each copy would take more of the disk's reserve. */
+  /**
+   * Deduplicates marker retries. A coordinator retries every few seconds while the log cannot commit, and each copy would use up disk
+   * reserve.
+   */
   async #writeOnce(marker: TransactionMarker): Promise<ErrorCode> {
     const { producerId, position } = marker
     const { coordinatorEpoch, offset } = position
@@ -231,7 +234,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     return undefined
   }
 
-  /** The marker fences neither the producer nor a coordinator. */
+  /** Appends an abort marker that fences neither the producer nor a coordinator. */
   #abort({ producerId, producerEpoch }: ProducerAtEpoch): AppendResult {
     const coordinatorEpoch = this.#producers.state.get(producerId)?.marker?.coordinatorEpoch ?? 0
     const marker = { producerId, producerEpoch, coordinatorEpoch, committed: false }

@@ -4,7 +4,7 @@ import { asOffset } from '../../base/brand.ts'
 import type { Partition } from '../partition.ts'
 import { countUndelivered } from './undelivered.ts'
 
-/** From `from` up to the high watermark. A lower bound, as `countUndelivered` is. */
+/** Counts the skipped offsets from `from` up to the high watermark. A lower bound, like `countUndelivered`. */
 export function countSkipped(partition: Partition, from: number, readCommitted: boolean): Promise<number> {
   const { log, producers } = partition
   const end = log.highWatermark
@@ -15,7 +15,7 @@ export function countSkipped(partition: Partition, from: number, readCommitted: 
   return countUndelivered({ log, stable, ledger }, asOffset(from), end)
 }
 
-/** The offsets below the last stable offset after which no committed record follows. Knowing them takes no read. */
+/** The offset range from the last committed record to the last stable offset, which readers skip entirely. Needs no read. */
 export function skippedTail({ producers, lastStableOffset }: Partition): [number, number] {
   return [producers.state.ledger.recordsEnd, lastStableOffset ?? 0]
 }

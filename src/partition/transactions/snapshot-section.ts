@@ -44,7 +44,7 @@ export function encodeTransactions(entries: readonly ProducerEntry[], ledger: Le
   return out.view()
 }
 
-/** Also gives the entries their markers. Undefined if the bytes are not such a section. */
+/** Also sets the markers of `entries`. Returns undefined if the bytes are malformed. */
 export function decodeTransactions(bytes: Uint8Array, entries: readonly ProducerEntry[]): LedgerImage | undefined {
   const input = new ByteReader(bytes)
   const offset = (): Offset => asOffset(input.i64())

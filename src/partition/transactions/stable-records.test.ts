@@ -33,7 +33,7 @@ function mixed() {
   return rig
 }
 
-/** What should be read from these steps: a value with its producer, or that producer's marker. */
+/** The values that a consumer should read after these steps. Each step is a producer's value or its marker. */
 function expected(steps: readonly { producerId: number; step: string | boolean }[]): string[] {
   const values: string[] = []
   for (const [i, { producerId, step }] of steps.entries()) {
@@ -82,7 +82,7 @@ test('exactly the committed records, through restarts, snapshots, truncations an
   }
 })
 
-test('nothing is shown while the state is loading, and listeners are woken when it is loaded', async () => {
+test('nothing is returned while the state is loading, and listeners are woken once it has loaded', async () => {
   const { log, partition: before } = mixed()
   before.close()
   const rebuilds = new Limiter(1)
@@ -138,7 +138,7 @@ test('a marker that was uncommitted at the snapshot does not move the LSO after 
   assert.equal(restarted.lastStableOffset, 8)
 })
 
-test('records from the bucket come with its aborted transactions', async () => {
+test('records from tiered storage come with their aborted transactions', async () => {
   const { log, partition: before } = mixed()
   const older = new FakeRemoteLog(log, asOffset(2))
   older.aborted = await before.abortedIn(asOffset(0), asOffset(2))
@@ -151,7 +151,7 @@ test('records from the bucket come with its aborted transactions', async () => {
   assert.deepEqual(await partition.abortedIn(asOffset(0), asOffset(5)), older.aborted)
 })
 
-test('a replica that lost its snapshots still asks the bucket for aborted transactions', async () => {
+test('a replica that lost its snapshots still gets aborted transactions from tiered storage', async () => {
   const { log, partition: before } = fixture()
   for (const batch of [dataBatch(1, 'aborted'), markerBatch(1, false), batchOf(['plain'])]) {
     log.append(batch)
@@ -207,7 +207,7 @@ test('damage of the only replica leaves plain records readable, and no transacti
   assert.equal(await transactional.fetched(2), failure)
 })
 
-test('full index files leave memory, a corrupt one is rebuilt, and the log start deletes them', async () => {
+test('full index files leave memory, a corrupt one is rebuilt, and those below the log start are deleted', async () => {
   const { log, partition } = fixture()
   log.autoCommit = false
   const [data, abort] = [dataBatch(1, 'x'.repeat(20)), markerBatch(1, false)]
@@ -224,7 +224,7 @@ test('full index files leave memory, a corrupt one is rebuilt, and the log start
   assert.deepEqual([...log.txnIndex.files.keys()], [2 * TXNINDEX_ENTRIES_MAX + 1])
 })
 
-test('markers and aborted records are not lag', async () => {
+test('markers and aborted records do not count as lag', async () => {
   const { log, partition } = mixed()
   const count = (from: number) => partition.countUndelivered(asOffset(from), log.highWatermark)
   assert.deepEqual([await count(0), await count(2), await count(5)], [4, 3, 0])

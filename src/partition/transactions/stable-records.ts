@@ -1,5 +1,4 @@
-// What a `read_committed` reader must know of a partition: the last stable offset, and the aborted transactions below it, wherever
-// their records are.
+// What a `read_committed` reader needs from a partition: the last stable offset, and the aborted transactions below it, local or tiered.
 
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
@@ -38,9 +37,9 @@ export class StableRecords {
   }
 
   /**
-   * Where `read_committed` consumers stop: the last stable offset. Nothing repairs a partition's only replica, so if damage keeps it from
-   * loading and it shows no transaction before the damage, they read up to the high watermark. `abortedOf` then refuses every
-   * transactional batch, so no consumer reads past one.
+   * Where `read_committed` consumers stop, normally the last stable offset. A partition's only replica cannot be repaired, so if
+   * damage keeps it from loading and no transaction precedes the damage, they read up to the high watermark. `abortedOf` then rejects
+   * every transactional batch, so no consumer reads past one.
    */
   get readableEnd(): Offset | undefined {
     const end = this.lastStableOffset
@@ -54,7 +53,7 @@ export class StableRecords {
     return isPlain ? log.highWatermark : undefined
   }
 
-  /** The last attempt to load could not read the log. */
+  /** True if the last attempt to load could not read the log. */
   get hasFailed(): boolean {
     return this.#options.producers.hasFailed || this.#options.index.hasFailed
   }
@@ -106,7 +105,10 @@ export class StableRecords {
     return producers.isLoaded ? producers.state.ledger.isUnused : formatLevel() < Level.TRANSACTIONS
   }
 
-  /** A transaction that spans the border is in both lists, and only the bucket is sure to know where it begins. */
+  /**
+   * Merges the tiered and local lists. A transaction that spans the boundary is in both, and only the tiered entry surely has its
+   * start.
+   */
   async #acrossBorder(
     older: RemoteLog,
     { from, border, to }: Record<'from' | 'border' | 'to', Offset>,

@@ -9,7 +9,7 @@ import type { StableRecords } from './stable-records.ts'
 import { AbortedSet } from './aborted-set.ts'
 import type { TransactionLedger } from './ledger.ts'
 
-/** A larger lag is not worth a read: it may include markers. */
+/** Above this lag, the log is not read, so the reported lag may include markers. */
 const EXACT_OFFSETS_MAX = 1_000
 const READ_BYTES_MAX = 256 * 1024
 
@@ -19,7 +19,7 @@ export interface CountedLog {
   readonly ledger: Pick<TransactionLedger, 'isUnused' | 'recordsEnd'>
 }
 
-/** A lower bound. Those after the last record are always counted, and those before it if the range is small and on this disk. */
+/** Returns a lower bound. Offsets after the last record are always counted; earlier ones only if the range is small and local. */
 export async function countUndelivered(of: CountedLog, from: Offset, to: Offset): Promise<number> {
   const { log, stable, ledger } = of
   const end = Math.min(to, stable.lastStableOffset ?? from)
@@ -30,7 +30,7 @@ export async function countUndelivered(of: CountedLog, from: Offset, to: Offset)
   try {
     return trailing + (await countByReading(of, from, recordsEnd))
   } catch (error) {
-    // The lag is then an upper bound, as a large one is.
+    // The reported lag is then an upper bound, as for a large range.
     if (error instanceof StoreError) return trailing
     throw error
   }

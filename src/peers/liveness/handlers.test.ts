@@ -1,4 +1,4 @@
-// Handlers may call back, in the middle of a frame: whatever one of them ends has ended, and nothing more of the frame counts.
+// Tests re-entrant handlers: if a handler ends a session in the middle of a frame, the rest of the frame is ignored.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import { GROUP, OnePeer, PEER } from './testing/one-peer.ts'
 const OTHER = asLogId('orders-1')
 const epoch = asLeaderEpoch
 
-/** The peer began anew, has something against both claims of this node, and two claims and a status of its own. */
+/** A heartbeat in a new session that objects to both claims of this node, and carries two claims and a status of its own. */
 const eventful: Partial<Heartbeat> = {
   session: 2,
   urgent: true,
@@ -48,14 +48,14 @@ async function leading(): Promise<OnePeer> {
   return node
 }
 
-/** `end` is called by the handler of that event. */
+/** Calls `end` from the handler of the given event. */
 function endAt(node: OnePeer, event: string, end: () => void): void {
   node.onEvent = (one) => {
     if (one === event) end()
   }
 }
 
-test('an eventful frame tells all of it', async () => {
+test('a frame with many events triggers all their handlers', async () => {
   const node = await leading()
   node.tell(eventful)
   assert.deepEqual(node.takeEvents(), EVENTS)
@@ -63,7 +63,7 @@ test('an eventful frame tells all of it', async () => {
 
 for (const [i, event] of EVENTS.entries()) {
   const before = EVENTS.slice(0, i + 1)
-  /** Nobody is told twice that the peer is down. */
+  /** The peer is never reported down twice. */
   const lost = event === 'down silent' ? [] : ['down lost']
 
   test(`closed by the handler of "${event}": no other is called, and nothing is sent`, async () => {
@@ -79,7 +79,7 @@ for (const [i, event] of EVENTS.entries()) {
     assert.equal(node.sent.length, sent)
   })
 
-  test(`disconnected by the handler of "${event}": what follows counts for nothing`, async () => {
+  test(`disconnected by the handler of "${event}": the rest of the frame is ignored`, async () => {
     const node = await leading()
     endAt(node, event, () => node.liveness.transportDown(PEER.nodeId))
     node.tell(eventful)
@@ -87,7 +87,7 @@ for (const [i, event] of EVENTS.entries()) {
     assert.equal(node.liveness.claimsOf(PEER.nodeId).size, 0)
   })
 
-  test(`connected anew by the handler of "${event}": the peer's next process begins with nothing`, async () => {
+  test(`reconnected by the handler of "${event}": the peer's next process starts with empty state`, async () => {
     const node = await leading()
     endAt(node, event, () => {
       node.onEvent = () => {}

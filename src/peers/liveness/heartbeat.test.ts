@@ -1,5 +1,4 @@
-// The bytes of a heartbeat: every message comes back, every byte string is either refused or the one encoding of what it
-// was read as.
+// Tests the heartbeat codec: every message round-trips, and every byte string is either rejected or the canonical encoding of its result.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -21,7 +20,7 @@ const number = fc.oneof(fc.nat(300), fc.maxSafeNat())
 const id = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 20 }).filter((text) => Buffer.byteLength(text) <= 64)
 const epoch = fc.nat(0x7fff_ffff).map(asLeaderEpoch)
 
-/** As the decoder makes them, with a prototype. */
+/** Generates records that have a prototype, as the decoder's do. */
 function recordOf<T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> {
   return fc.record(model, { noNullPrototype: true })
 }
@@ -65,7 +64,7 @@ const plain = (message: Heartbeat | undefined): unknown =>
     ? message
     : { ...message, status: { ...message.status, bytes: [...message.status.bytes] } }
 
-test('a heartbeat comes back as it was', () => {
+test('a heartbeat round-trips', () => {
   fc.assert(
     fc.property(heartbeat, (message) => {
       assert.deepEqual(plain(decodeHeartbeat(encodeHeartbeat(message))), plain(message))
@@ -74,7 +73,7 @@ test('a heartbeat comes back as it was', () => {
   )
 })
 
-test('the bounds by which frames are filled hold', () => {
+test('the size bounds used for filling frames hold', () => {
   fc.assert(
     fc.property(heartbeat, claims, objections, (message, someClaims, someObjections) => {
       const bytesWith = (parts: Partial<Heartbeat>): number =>
@@ -89,7 +88,7 @@ test('the bounds by which frames are filled hold', () => {
   )
 })
 
-test('every shorter and every longer frame is refused', () => {
+test('every truncated or extended frame is rejected', () => {
   fc.assert(
     fc.property(heartbeat, (message) => {
       const bytes = encodeHeartbeat(message)
@@ -102,7 +101,7 @@ test('every shorter and every longer frame is refused', () => {
   )
 })
 
-test('a changed frame is refused, or read as what it says', () => {
+test('a mutated frame is either rejected or decoded faithfully', () => {
   const change = fc.array(fc.record({ at: fc.nat(), byte: fc.nat(255) }), { minLength: 1, maxLength: 3 })
   fc.assert(
     fc.property(heartbeat, change, (message, changes) => {
@@ -115,7 +114,7 @@ test('a changed frame is refused, or read as what it says', () => {
   )
 })
 
-test('random bytes never do anything but be refused or read', () => {
+test('random bytes are either rejected or decoded', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (tail) => {
       const bytes = Uint8Array.from([1, 15, 1, 65, 1, 66, ...tail])
@@ -143,7 +142,7 @@ test('another version, unknown flags, a frame too long and a count too large are
     objections: undefined,
     status: undefined,
   })
-  // Claims after 0, through and count 2^49 - 1, and no entry.
+  // A claims delta with `after` 0, `through` and count 2^49 - 1, and no entries.
   const huge = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f]
   const lie = Uint8Array.from([...head, 0, ...huge, ...huge])
   lie[1] = 2

@@ -1,10 +1,10 @@
-// The one message of liveness and its bytes: what a node tells a peer at each interval, however many groups they share.
-// Everything but the head is small numbers, and whatever a peer has confirmed is not said again.
+// The heartbeat message and its encoding. A node sends one to each peer per interval, however many groups they share. Apart from the
+// header it consists of small numbers, and what a peer has acknowledged is not sent again.
 //
 //   version u8 | flags u8 | from boot, to boot: length u8, UTF-8 | varints as in `encodeHead` | the parts that flags name
 //
-// A varint is LEB128 of a non-negative safe integer, in its shortest form, so that one message has one byte string. The
-// decoder trusts no count and no length, and takes nothing but the whole frame.
+// A varint is the shortest LEB128 form of a non-negative safe integer, so every message has exactly one encoding. The decoder
+// validates every count and length, and rejects trailing bytes.
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asLogId, type LeaderEpoch, type LogId } from '../../base/brand.ts'
@@ -15,28 +15,29 @@ export const HEARTBEAT_BYTES_MAX = 32 << 10
 export const STATUS_BYTES_MAX = 1 << 10
 export const BOOT_ID_BYTES_MAX = 64
 export const GROUP_ID_BYTES_MAX = 64
-/** What one frame spends on a list's news. With both lists, status and head it stays below HEARTBEAT_BYTES_MAX. */
+/** The size limit of one list's delta in a frame. Both deltas, the status and the header stay below HEARTBEAT_BYTES_MAX. */
 export const CLAIM_NEWS_BYTES_MAX = 16 << 10
 export const OBJECTION_NEWS_BYTES_MAX = 8 << 10
 
 const EPOCH_MAX = 0x7fff_ffff
 const VARINT_BYTES_MAX = 8
 
-/** One step of the list of the groups that the sender leads. */
+/** One change to the list of groups that the sender leads. */
 export interface ClaimNews {
   readonly version: number
   readonly group: LogId
-  /** Undefined: leads it no more. */
+  /** Undefined if the sender no longer leads the group. */
   readonly epoch: LeaderEpoch | undefined
 }
 
 /**
- * `unknown`: the sender can't vouch for its epoch of the group (not a member, not opened yet, suspect), so it must not be
- * counted. `withdrawn`: neither holds any more.
+ * Why the sender does not support a leadership claim. An epoch: the sender knows this higher epoch. `unknown`: the sender cannot
+ * trust its own epoch of the group (not a member, not opened yet, or suspect), so it must not count towards a quorum. `withdrawn`: an
+ * earlier objection no longer holds.
  */
 export type Objection = LeaderEpoch | 'unknown' | 'withdrawn'
 
-/** One step of the list of what the sender has against the receiver's claims. */
+/** One change to the list of the sender's objections to the receiver's leadership claims. */
 export interface ObjectionNews {
   readonly version: number
   /** The claim's version in the receiver's list. */
@@ -44,40 +45,40 @@ export interface ObjectionNews {
   readonly objection: Objection
 }
 
-/** The steps after version `after` up to `through`, without those that later ones have replaced. */
+/** The changes to a versioned list in the range (`after`, `through`], omitting those that later ones superseded. */
 export interface News<T> {
   readonly after: number
   readonly through: number
   readonly entries: readonly T[]
 }
 
-/** What the sender has from the receiver, in this pairing of sessions. */
+/** Acknowledges what the sender has received from the receiver in the current pair of sessions. */
 export interface Receipt {
-  /** The last frame received; 0: none. */
+  /** The sequence number of the last frame received, or 0 if there was none. */
   readonly seq: number
-  /** The versions of the receiver's lists and of its status that the sender has taken in. */
+  /** The versions of the receiver's claims, objections and status that the sender has applied. */
   readonly claims: number
   readonly objections: number
   readonly status: number
-  /** The last round of the receiver's that the sender has seen: this frame answers it. */
+  /** The receiver's latest ReadIndex round that the sender has seen. This frame acknowledges it. */
   readonly round: number
 }
 
 export interface Heartbeat {
   readonly fromBoot: string
-  /** A frame for an earlier process of the receiver's node is none of the receiver's business. */
+  /** The receiver's boot id, so that it can ignore frames meant for an earlier process of its node. */
   readonly toBoot: string
-  /** Grows with each connection and each silence; both lists begin anew. */
+  /** Increases with each new connection and each heartbeat timeout. Both lists restart in a new session. */
   readonly session: number
-  /** The receiver's, as the sender knows it; 0: not yet. The rest counts only where it is right. */
+  /** The receiver's session as the sender knows it, or 0 if unknown. The rest of the frame applies only if this matches. */
   readonly echoSession: number
   readonly seq: number
-  /** Answer at once, not with the next heartbeat. */
+  /** Asks the receiver to reply at once instead of with its next heartbeat. */
   readonly urgent: boolean
-  /** The sender's last read round. */
+  /** The sender's latest ReadIndex round. */
   readonly round: number
   readonly receipt: Receipt
-  /** The version of the sender's objections: its answer to a round counts once they are taken in up to here. */
+  /** The version of the sender's objections. Its acknowledgement of a round counts only once they are applied up to here. */
   readonly objectionsVersion: number
   readonly claims: News<ClaimNews> | undefined
   readonly objections: News<ObjectionNews> | undefined
@@ -87,12 +88,12 @@ export interface Heartbeat {
 const FLAG = { urgent: 1, claims: 2, objections: 4, status: 8 } as const
 const FLAGS_ALL = 15
 
-/** An upper bound of what a claim takes in a frame. */
+/** An upper bound on the encoded size of one claim. */
 export function claimBytesMax(group: LogId): number {
   return Buffer.byteLength(group) + 1 + VARINT_BYTES_MAX + 5
 }
 
-/** The same of an objection. */
+/** An upper bound on the encoded size of one objection. */
 export const objectionBytesMax = 2 * VARINT_BYTES_MAX + 5
 
 export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
@@ -159,7 +160,7 @@ function encodeNews<T extends { readonly version: number }>(
   }
 }
 
-/** Undefined for bytes that are no such message, or one of a newer version. Bytes of `status` are a view of the frame. */
+/** Returns undefined if the frame is malformed or of a newer version. `status.bytes` is a view into the frame. */
 export function decodeHeartbeat(frame: Uint8Array): Heartbeat | undefined {
   if (frame.length > HEARTBEAT_BYTES_MAX) return undefined
   try {
@@ -205,7 +206,7 @@ function decodeNews<T>(input: Reader, decodeEntry: (input: Reader, version: numb
   const after = input.varint()
   const through = input.varint()
   const count = input.varint()
-  // Each entry takes three bytes at least; a count that can't be true is not looped over.
+  // Each entry takes at least three bytes, so an impossible count is rejected before the loop.
   if (through < after || count > through - after || count * 3 > input.remaining) {
     throw new Malformed()
   }
@@ -281,7 +282,7 @@ class Writer {
     this.#length += value.length
   }
 
-  /** The bytes are the caller's: the writer is used once. */
+  /** Hands the buffer to the caller. The writer must not be used afterwards. */
   finish(): Uint8Array {
     assert(this.#length <= HEARTBEAT_BYTES_MAX, () => `a heartbeat of ${this.#length} bytes`)
     return this.#buffer.subarray(0, this.#length)
@@ -339,7 +340,7 @@ class Reader {
     try {
       return this.#utf8.decode(bytes)
     } catch {
-      // Not UTF-8: as malformed as anything else.
+      // Invalid UTF-8.
       throw new Malformed()
     }
   }

@@ -1,4 +1,4 @@
-// Who is up, what reads are confirmed for, and how a node's liveness ends.
+// Tests which nodes count as up, which reads are confirmed, and how `Liveness` shuts down.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import { voterSetOf } from './testing/voters.ts'
 
 const epoch = asLeaderEpoch
 
-test('a node is up to itself, whoever else is; a node that it does not know is not', async () => {
+test('a node always considers itself up, and an unknown node down', async () => {
   const world = new World()
   for (const node of world.nodes) node.start()
   const [one] = world.nodes
@@ -25,7 +25,7 @@ test('a node is up to itself, whoever else is; a node that it does not know is n
   )
 })
 
-test('a read that waits is confirmed although the term was told again; not once it rose', async () => {
+test('a pending read survives a repeated term notification, but not a higher term', async () => {
   const world = await started()
   lead(world, 3)
   await world.runFor(50)
@@ -44,7 +44,7 @@ test('a read that waits is confirmed although the term was told again; not once 
   assert.deepEqual([await told, await risen], [true, false])
 })
 
-test('a read is confirmed for the epoch that is claimed, for no other', async () => {
+test('a read is confirmed only for the claimed epoch', async () => {
   const world = await started()
   lead(world, 3)
   await world.runFor(50)
@@ -55,7 +55,7 @@ test('a read is confirmed for the epoch that is claimed, for no other', async ()
   assert.deepEqual(await confirmed, [false, true, false])
 })
 
-test('a connection that ends before the peer has answered was never one', async () => {
+test('a connection that ends before the peer has replied triggers no events', async () => {
   const world = new World()
   for (const node of world.nodes) node.start()
   for (const link of world.links) link.cut = true
@@ -66,7 +66,7 @@ test('a connection that ends before the peer has answered was never one', async 
   assert.deepEqual(world.node(1).takeEvents(), [])
 })
 
-test('a node that has ended says nothing, hears nothing and confirms nothing', async () => {
+test('a closed node sends nothing, receives nothing and confirms nothing', async () => {
   const world = await started()
   lead(world, 3)
   await world.runFor(50)

@@ -1,4 +1,4 @@
-// What liveness needs from its node, and what it tells it.
+// The options and callbacks of `Liveness`.
 
 import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
 import type { Clock, Logger, Random, Timers } from '../../env/env.ts'
@@ -9,43 +9,43 @@ export interface Process {
   readonly bootId: string
 }
 
-/** `lost`: the connection ended, as of a killed process. `silent`: no answer for the election timeout, either way. */
+/** `lost`: the connection closed, as when a process is killed. `silent`: no reply for an election timeout, in either direction. */
 export type DownReason = 'lost' | 'silent'
 
 /**
- * Called synchronously, in the order of what happened. They may call back; from `onPeerUp` on a peer counts as up, from
- * just before `onPeerDown` on as down and as claiming nothing.
+ * Handlers are called synchronously, in event order, and may call back into `Liveness`. A peer counts as up from `onPeerUp` on. From
+ * just before `onPeerDown` on, it counts as down and has no leadership claims.
  */
 export interface LivenessHandlers {
   onPeerUp(node: NodeId): void
   onPeerDown(node: NodeId, reason: DownReason): void
-  /** The node says that it leads the group in this epoch: a new claim, or its first word in this connection. */
+  /** A peer claims to lead the group in this epoch. Called for a new claim, and for each existing one after a reconnect. */
   onClaim(group: LogId, leader: NodeId, epoch: LeaderEpoch): void
-  /** It no longer says so. Also for a claim that it gave up before this node heard of it. */
+  /** A peer no longer claims to lead the group. Also called for a claim that was withdrawn before this node received it. */
   onClaimGone(group: LogId, leader: NodeId): void
-  /** The peer knows a higher epoch of a group that this node claims. Repeated each interval while the claim stands. */
+  /** A peer knows a higher epoch of a group that this node claims to lead. Repeated every interval until the claim is withdrawn. */
   onHigherEpoch(group: LogId, epoch: LeaderEpoch, from: NodeId): void
   /**
-   * This node's epoch of the group, never below one that it has voted or acknowledged in. Undefined where it can't vouch
-   * for that: not a member, not opened yet, suspect (law R5). It then doesn't count for anyone's reads.
+   * Returns this node's epoch of the group, never below one in which it has voted or acknowledged. Returns undefined if it cannot
+   * guarantee that: it is not a member, has not opened the group, or is suspect (law R5). It then counts towards no read quorum.
    */
   epochOf(group: LogId): LeaderEpoch | undefined
-  /** What the peer set by `setStatus`; again after each reconnect. The bytes are the callee's to keep. */
+  /** Delivers what the peer passed to `setStatus`, and again after each reconnect. The handler may keep the bytes. */
   onStatus(node: NodeId, status: Uint8Array): void
 }
 
 export interface LivenessOptions {
   readonly env: { readonly clock: Clock; readonly timers: Timers; readonly random: Random; readonly log: Logger }
   readonly self: Process
-  /** The others. */
+  /** The other nodes. */
   readonly peers: readonly NodeId[]
-  /** Between two heartbeats. Default 100. */
+  /** The heartbeat interval. Default 100. */
   readonly intervalMs?: number
-  /** Silence after which a peer is down; at least three intervals. Default 1,000. */
+  /** A peer is down after being silent this long. At least three intervals. Default 1,000. */
   readonly electionTimeoutMs?: number
-  /** After which `confirm` gives up. Default twice the election timeout. */
+  /** The timeout of `confirm`. Default twice the election timeout. */
   readonly confirmTimeoutMs?: number
-  /** To the peer's present connection, in order. False: not taken, and lost. */
+  /** Sends in order on the peer's current connection. Returns false if the frame was refused and is lost. */
   send(to: NodeId, frame: readonly Uint8Array[]): boolean
   readonly handlers: LivenessHandlers
 }

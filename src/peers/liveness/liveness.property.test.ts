@@ -1,6 +1,6 @@
-// Random schedules of everything that can happen to nodes and links, against a naive model: whenever a read is confirmed,
-// a majority of the voters had no higher epoch at a moment after the call, and was able to vouch for that. Once all is
-// healed, reads are confirmed again.
+// Runs random schedules of node and link faults against a naive model. Whenever a read is confirmed, a majority of the voters must
+// have had a trustworthy epoch no higher than the leader's at some moment after the call. Once all faults are healed, reads must be
+// confirmed again.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -16,13 +16,13 @@ const groups = ['a-0', 'b-0', 'c-0'].map(asLogId)
 interface Call {
   readonly group: LogId
   readonly epoch: LeaderEpoch
-  /** Nodes without a higher epoch when the call was made: terms only rise, so that later moments add none. */
+  /** The nodes without a higher epoch at the time of the call. Epochs only rise, so no node can be added later. */
   readonly below: number
-  /** Nodes that since then, at some moment, could vouch for having no higher epoch. */
+  /** The nodes that, at some moment since the call, had a trustworthy epoch that was not higher. */
   readonly vouching: Set<TestNode>
 }
 
-/** A driver as naive as can be: any node may claim any group in any epoch from its own on. */
+/** The most naive driver: any node may claim any group in any epoch at or above its own. */
 class Schedule {
   readonly world: World
   readonly calls = new Set<Call>()
@@ -31,7 +31,7 @@ class Schedule {
   refused = 0
   readonly failures: string[] = []
 
-  /** Each seed has its own. */
+  /** The kinds of fault that are enabled, which differ by seed. */
   readonly #faults: ReadonlySet<string>
 
   constructor(seed: number, nodes: number) {
@@ -52,7 +52,7 @@ class Schedule {
 
   start(node: TestNode): void {
     this.led.get(node)!.clear()
-    // A process opens its groups after it began to talk.
+    // A process opens its groups only after it has started sending heartbeats.
     for (const group of groups) node.unknown.add(group)
     node.start()
   }
@@ -101,7 +101,7 @@ class Schedule {
     )
   }
 
-  /** To be called after each change of what a node can vouch for. */
+  /** Must be called whenever a node's `epochOf` result changes. */
   observe(): void {
     for (const { group, epoch, vouching } of this.calls) {
       for (const node of this.world.nodes) {
@@ -114,7 +114,7 @@ class Schedule {
   know(node: TestNode, group: LogId, known: boolean): void {
     if (known) {
       node.unknown.delete(group)
-      // What it missed while it was away.
+      // Catch up on what the node missed while it was down.
       if (this.world.sim.chance.chance(0.3)) {
         node.epochs.set(group, asLeaderEpoch(node.epochs.get(group)! + 1))
       }
@@ -207,7 +207,7 @@ async function runSchedule(seed: number): Promise<Schedule> {
   return schedule
 }
 
-test('no read is confirmed that a majority could not vouch for', async () => {
+test('no read is confirmed without the support of a majority', async () => {
   let confirmed = 0
   let refused = 0
   for (let seed = 1; seed <= SEEDS; seed++) {

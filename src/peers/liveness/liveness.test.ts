@@ -49,7 +49,7 @@ test('a read that waits for a majority is confirmed as soon as there is one', as
   assert.ok(world.sim.nowMs - before < 10, `${world.sim.nowMs - before} ms`)
 })
 
-test('claims come and go; a change of epoch is a new claim', async () => {
+test('claims can be added and withdrawn, and an epoch change is a new claim', async () => {
   const world = await started()
   lead(world, 3)
   await world.runFor(5)
@@ -64,7 +64,7 @@ test('claims come and go; a change of epoch is a new claim', async () => {
   assert.equal(world.node(2).liveness.claimsOf(world.node(1).id).size, 0)
 })
 
-test('a claim that was given up before a peer heard of it is told as gone', async () => {
+test('a claim that was withdrawn before a peer received it is reported as gone', async () => {
   const world = await started()
   world.link(1, 2).full = true
   lead(world, 3)
@@ -76,7 +76,7 @@ test('a claim that was given up before a peer heard of it is told as gone', asyn
   assert.deepEqual(world.node(2).takeEvents(), ['gone orders-0 1'])
 })
 
-test('lost frames: the list goes on from what the peer has', async () => {
+test('after lost frames, the list resumes from the version that the peer has', async () => {
   const world = await started()
   const link = world.link(1, 2)
   for (let i = 0; i < 20; i++) {
@@ -119,7 +119,7 @@ test('a new connection and a new boot begin with the full list', async () => {
   )
 })
 
-test('ten thousand claims arrive whole, in bounded frames', async () => {
+test('ten thousand claims all arrive, in frames of bounded size', async () => {
   const world = await started({ nodes: 2 })
   const ids = Array.from({ length: 10_000 }, (_, i) => asLogId(`AAAAAAAAAAAAAAAAAAAAAA-${i}`))
   for (const id of ids) world.node(1).epochs.set(id, epoch(7))
@@ -138,7 +138,7 @@ test('ten thousand claims arrive whole, in bounded frames', async () => {
   assert.equal(await world.sim.settle(confirmed, { withinMs: 1_000 }), true)
 })
 
-test('whoever knows a higher epoch says so, at once, and again on reconnect', async () => {
+test('a node that knows a higher epoch reports it at once, and again on reconnect', async () => {
   const world = await started()
   lead(world, 3)
   await world.runFor(50)
@@ -164,7 +164,7 @@ test('whoever knows a higher epoch says so, at once, and again on reconnect', as
   assert.deepEqual(world.node(1).takeEvents(), [])
 })
 
-test('a claim below the epoch of a node that restarts is objected to', async () => {
+test('a restarted node objects to a claim below its epoch', async () => {
   const world = await started()
   lead(world, 3)
   world.node(3).epochs.set(group, epoch(9))
@@ -202,7 +202,7 @@ test('a read right after the claim is confirmed: the claim travels with the roun
   assert.equal(await world.sim.settle(confirmed), true)
 })
 
-test('many reads of many groups cost one question per peer and round trip', async () => {
+test('many reads of many groups cost one request per peer and round trip', async () => {
   const world = await started()
   for (let i = 0; i < 100; i++) lead(world, 3, asLogId(`group-${i}`))
   await world.runFor(100)
@@ -220,7 +220,7 @@ test('many reads of many groups cost one question per peer and round trip', asyn
   assert.ok(link.frames - frames < 12, `${link.frames - frames} frames for 10,000 reads`)
 })
 
-test('a read is not confirmed where a majority is missing, contested or given up', async () => {
+test('a read is not confirmed if there is no majority, or the claim is contested or withdrawn', async () => {
   const world = await started({ confirmTimeoutMs: 300 })
   lead(world, 3)
   await world.runFor(50)
@@ -246,7 +246,7 @@ test('a read is not confirmed where a majority is missing, contested or given up
   assert.equal(await world.sim.settle(confirm(), { withinMs: 100 }), false)
 })
 
-test('a voter that cannot vouch for its epoch is not counted', async () => {
+test('a voter that cannot trust its epoch is not counted', async () => {
   const world = await started({ confirmTimeoutMs: 300 })
   for (const id of [2, 3]) world.node(id).unknown.add(group)
   lead(world, 3)
@@ -263,7 +263,7 @@ test('a voter that cannot vouch for its epoch is not counted', async () => {
   assert.deepEqual(world.node(1).takeEvents(), [], 'that is no higher epoch')
 })
 
-test('a group that is opened after its leader claimed it hears of that, and counts', async () => {
+test('a group opened after its leader claimed it is notified of the claim, and counts towards the quorum', async () => {
   const world = await started({ confirmTimeoutMs: 300 })
   for (const id of [2, 3]) world.node(id).unknown.add(group)
   lead(world, 3)
@@ -325,7 +325,7 @@ test('frames of another process or connection, and malformed ones, change nothin
   assert.deepEqual(world.node(1).takeEvents(), [])
 })
 
-test('an answer counts only with all objections that belong to it', async () => {
+test('an acknowledgement counts only once all objections that precede it have arrived', async () => {
   const world = await started({ nodes: 2 })
   const ids = Array.from({ length: 600 }, (_, i) => asLogId(`group-${i}`))
   const last = ids.at(-1)!
@@ -333,7 +333,7 @@ test('an answer counts only with all objections that belong to it', async () => 
   const { liveness } = world.node(1)
   for (const id of ids) world.node(1).epochs.set(id, epoch(3))
   for (const id of ids) liveness.claim(id, epoch(3))
-  // Its answer comes with the first of two frames of objections, the one to the last group is in the second.
+  // The acknowledgement arrives with the first of two frames of objections. The objection for the last group is in the second.
   const confirmed = liveness.confirm(last, voterSetOf(voters(world)), epoch(3))
   assert.equal(await world.sim.settle(confirmed), false)
   assert.ok(world.node(1).takeEvents().includes('higher group-599 9 from 2'))

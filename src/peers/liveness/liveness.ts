@@ -1,12 +1,11 @@
-// Which nodes live, and which groups they lead (law R8): one heartbeat per pair of nodes and interval, however many groups
-// they share. It carries what changed in the list of the groups that the sender leads, what the sender has against the
-// receiver's list, and the read rounds of law R9. Nothing here costs anything per group while nothing changes.
+// Tracks which nodes are up and which groups they lead (law R8), with one heartbeat per pair of nodes and interval, however many
+// groups they share. A heartbeat carries the changes to the sender's leadership claims, its objections to the receiver's claims, and
+// the ReadIndex rounds of law R9. There is no per-group cost while nothing changes.
 //
-// A leader's claim, the objections to it and the answer to a round travel so that their order can be told: an answer
-// counts for a claim only if the peer had taken the claim in before it answered, and only once everything that it had
-// against this node's claims by then has been taken in here. What the driver owes for that: `claim` and `unclaim` in the
-// turn in which the role changes, and `termChanged` in the turn in which a group's epoch does, before anything that
-// follows from it (a vote, an answer) leaves this node.
+// Claims, objections and round acknowledgements are versioned, so that their order is known. An acknowledgement counts for a claim
+// only if the peer had applied the claim before acknowledging, and only once this node has applied all objections that the peer had
+// by then. This requires the driver to call `claim` and `unclaim` in the event loop turn in which the role changes, and `termChanged`
+// in the turn in which a group's epoch changes, before any resulting vote or response leaves this node.
 
 import { assert } from '../../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
@@ -70,14 +69,14 @@ export class Liveness {
     })
   }
 
-  /** From here on heartbeats leave. */
+  /** Starts sending heartbeats. */
   start(): void {
     assert(this.#tick === undefined && !this.#closed, 'started once')
-    // Nodes that start together shall not all speak at the same moments.
+    // Add jitter, so that nodes that start together do not send at the same moments.
     this.#schedule(this.#options.env.random.float() * this.#intervalMs)
   }
 
-  /** Nothing is sent and no handler called any more; what waits for a confirmation ends as not confirmed. */
+  /** Stops sending and calling handlers. Pending confirmations resolve to false. */
   close(): void {
     this.#closed = true
     this.#tick?.cancel()
@@ -86,20 +85,20 @@ export class Liveness {
     for (const peer of this.#peers.values()) peer.disconnect()
   }
 
-  // ── What the node knows ───────────────────────────────────────────────────────────────────────────────────────────
+  // ── Queries ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
   isUp(node: NodeId): boolean {
     return node === this.#options.self.nodeId || this.#peers.get(node)?.up === true
   }
 
-  /** What the node says it leads; nothing while it is down. */
+  /** The groups that the node claims to lead. Empty while it is down. */
   claimsOf(node: NodeId): ReadonlyMap<LogId, PeerClaim> {
     return this.#peers.get(node)?.pairing.claims ?? NO_CLAIMS
   }
 
-  // ── What the driver says ──────────────────────────────────────────────────────────────────────────────────────────
+  // ── Calls from the Raft driver ────────────────────────────────────────────────────────────────────────────────────
 
-  /** A peer that is no longer listed goes down first. */
+  /** Replaces the set of peers. A removed peer is reported down first. */
   setPeers(nodes: readonly NodeId[]): void {
     assert(!nodes.includes(this.#options.self.nodeId), 'a node is no peer of itself')
     for (const node of [...this.#peers.keys()]) {
@@ -110,7 +109,7 @@ export class Liveness {
     for (const node of nodes) if (!this.#peers.has(node)) this.#peers.set(node, new LivePeer(node))
   }
 
-  /** This node leads the group in this epoch, a higher one than it claimed before. */
+  /** Announces that this node leads the group in this epoch, which must be higher than that of its previous claim. */
   claim(group: LogId, epoch: LeaderEpoch): void {
     const before = this.#claims.get(group)
     const bytes = Buffer.byteLength(group)
@@ -129,7 +128,7 @@ export class Liveness {
     this.#flushSoon()
   }
 
-  /** What `epochOf(group)` returns has changed: risen, become known, or become unknown. */
+  /** Must be called when the result of `epochOf(group)` has risen, become known or become unknown. */
   termChanged(group: LogId): void {
     for (const peer of this.#peers.values()) {
       const claim = peer.pairing.claims.get(group)
@@ -140,7 +139,7 @@ export class Liveness {
     if (own !== undefined && (epoch === undefined || epoch > own)) this.#rounds.fail(group)
   }
 
-  /** The driver has opened the group after claims may have come for it: they are told again. Implies `termChanged`. */
+  /** Called when the driver has opened the group. Redelivers any claims that arrived earlier, and implies `termChanged`. */
   opened(group: LogId): void {
     this.termChanged(group)
     for (const { nodeId, pairing } of this.#peers.values()) {
@@ -149,7 +148,7 @@ export class Liveness {
     }
   }
 
-  /** For all peers, at most 1 KiB. */
+  /** Sets the status that is sent to all peers, at most 1 KiB. */
   setStatus(bytes: Uint8Array): void {
     assert(bytes.length <= STATUS_BYTES_MAX, () => `a status of ${bytes.length} bytes`)
     if (Buffer.compare(bytes, this.#status.bytes) === 0) return
@@ -157,9 +156,9 @@ export class Liveness {
   }
 
   /**
-   * Law R9: true once a majority of each voter set, this node counted, has said in a round that began after this call that it
-   * knows the claim and no higher epoch. False when the claim does not stand, is given up or contested, or after the
-   * timeout. Calls of one group in one round share it.
+   * Confirms leadership for a read (law R9). Resolves to true once a majority of each voter set, including this node, has
+   * acknowledged in a round that began after this call that it knows the claim and no higher epoch. Resolves to false if the claim
+   * does not exist, is withdrawn or contested, or the timeout expires. Calls for one group share a round.
    */
   confirm(group: LogId, voters: VoterSet, epoch: LeaderEpoch): Promise<boolean> {
     const claim = this.#claims.get(group)
@@ -170,7 +169,7 @@ export class Liveness {
     return this.#rounds.confirm(group, claim.version, voters)
   }
 
-  // ── What the transport says ───────────────────────────────────────────────────────────────────────────────────────
+  // ── Events from the transport ─────────────────────────────────────────────────────────────────────────────────────
 
   transportUp({ nodeId, bootId }: Process): void {
     if (this.#closed) return
@@ -201,7 +200,7 @@ export class Liveness {
     if (frame.toBoot !== this.#options.self.bootId) return
     if (!peer.received(frame)) return
     if (frame.session > peer.remoteSession) {
-      // It began anew, after silence: what it was told before it has forgotten.
+      // The peer timed out and started a new session, so it has forgotten everything that it was sent.
       if (peer.remoteSession !== 0) this.#fellSilent(peer)
       if (peer.boot !== frame.fromBoot) return
       peer.remoteSession = frame.session
@@ -211,13 +210,13 @@ export class Liveness {
     if (frame.urgent || peer.hasNews(this.#own) || peer.shouldAsk) this.#send(peer, false)
   }
 
-  // ── Taking in ─────────────────────────────────────────────────────────────────────────────────────────────────────
-  // Any handler may lose the peer, or close this: then the pairing is another one, and nothing more of the frame counts.
+  // ── Applying frames ───────────────────────────────────────────────────────────────────────────────────────────────
+  // Any handler may disconnect the peer or close this object. That replaces the pairing, and the rest of the frame is then ignored.
 
   #take(peer: LivePeer, frame: Heartbeat): void {
     if (peer.answered(frame, this.#nowMs) && !peer.up) this.#wentUp(peer)
     const { pairing } = peer
-    // Not before there was an answer in this pairing: what a peer says binds only while it would be missed.
+    // Ignore the frame until the peer is up in this pairing, because its claims are valid only while its failure would be detected.
     if (!peer.up) return
     peer.confirmed(frame)
     this.#pruneClaims()
@@ -237,7 +236,7 @@ export class Liveness {
   #takeClaims(peer: LivePeer, news: News<ClaimNews>): void {
     const { pairing } = peer
     const { handlers } = this.#options
-    // A gap: the receipt tells the peer where to go on.
+    // There is a gap. The next acknowledgement tells the peer where to resume.
     if (news.after > pairing.claimsTaken) return
     for (const { version, group, epoch } of news.entries) {
       if (version <= pairing.claimsTaken) continue
@@ -257,7 +256,7 @@ export class Liveness {
     pairing.claimsTaken = Math.max(pairing.claimsTaken, news.through)
   }
 
-  /** Whoever knows a higher epoch for a claimed group says so. True when there is something new to say. */
+  /** Updates this node's objection to the claim, such as a higher epoch. Returns true if there is a change to send. */
   #judge(peer: LivePeer, group: LogId, claim: PeerClaim): boolean {
     return peer.pairing.judge(claim, this.#options.handlers.epochOf(group))
   }
@@ -292,7 +291,7 @@ export class Liveness {
   #wentUp(peer: LivePeer): void {
     peer.cameBack(this.#electionTimeoutMs, this.#nowMs)
     peer.up = true
-    // First, so that the peer knows of it before it gets what the handler may send.
+    // Send first, so that the peer sees this node as up before it receives anything that the handler sends.
     this.#send(peer, false)
     this.#options.env.log.info('node is up', { event: 'node', node: peer.nodeId })
     this.#options.handlers.onPeerUp(peer.nodeId)
@@ -304,7 +303,7 @@ export class Liveness {
     this.#options.handlers.onPeerDown(peer.nodeId, reason)
   }
 
-  /** The pairing is over, the connection still stands. */
+  /** Ends the pairing although the connection is still open. */
   #fellSilent(peer: LivePeer): void {
     const wasUp = peer.up
     peer.fellSilent()
@@ -321,7 +320,7 @@ export class Liveness {
   #schedule(delayMs: number): void {
     const { timers } = this.#options.env
     this.#tick = timers.after(delayMs, () => {
-      // This process may have stood still: the answers that wait in the sockets come first.
+      // Defer by one turn, so that after a process pause the replies waiting in the sockets are read first.
       this.#tick = timers.soon(() => this.#onTick())
     })
   }
@@ -343,7 +342,7 @@ export class Liveness {
     this.#rounds.expire()
   }
 
-  /** Not by the clock, but by the heartbeats that had an interval each to be answered: this process may have stood still. */
+  /** Counts unanswered heartbeat intervals instead of elapsed time, because this process may have been paused. */
   #isSilent(peer: LivePeer): boolean {
     const timeoutMs = this.#electionTimeoutMs * peer.patience(this.#nowMs)
     return peer.unanswered * this.#intervalMs >= timeoutMs
@@ -364,7 +363,7 @@ export class Liveness {
     if (this.#options.send(peer.nodeId, [encodeHeartbeat(frame)])) peer.didSend(frame)
   }
 
-  /** In a later turn, so that what changes together leaves together. */
+  /** Sends pending changes in a later event loop turn, so that simultaneous changes share a frame. */
   #flushSoon(): void {
     this.#flush ??= this.#options.env.timers.soon(() => {
       this.#flush = undefined
@@ -382,7 +381,7 @@ export class Liveness {
     for (const { pairing } of this.#peers.values()) pairing.forgetClaim(claim.version)
   }
 
-  /** A peer that is down begins with the whole list: removals are kept for those that are up. */
+  /** Prunes the removals that all live peers have acknowledged. A peer that is down will restart with the full list. */
   #pruneClaims(): void {
     let through = this.#claims.version
     for (const { up, pairing } of this.#peers.values()) {

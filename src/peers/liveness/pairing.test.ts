@@ -1,4 +1,4 @@
-// One node against a peer that says whatever the test wants: which frames count, and what is on its way at most.
+// Tests one node against a scripted peer: which frames are applied, and how many are in flight at most.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -14,7 +14,7 @@ const claimNews = (after: number, ...entries: ClaimNews[]): Partial<Heartbeat> =
 const aClaim: ClaimNews = { version: 1, group, epoch: epoch(4) }
 const objection: ObjectionNews = { version: 1, claim: 1, objection: epoch(8) }
 
-test('frames of other processes, sessions and the past count for nothing', () => {
+test('stale frames and frames of other processes or sessions are ignored', () => {
   const node = OnePeer.up()
   node.tell({ toBoot: 'before', ...claimNews(0, aClaim) })
   node.tell({ fromBoot: 'before', ...claimNews(0, aClaim) })
@@ -39,7 +39,7 @@ test('frames of other processes, sessions and the past count for nothing', () =>
   assert.deepEqual(node.takeEvents(), ['claim orders-0 4'])
 })
 
-test('a frame of the past does not bring back what was said then', () => {
+test('a stale frame does not restore old state', () => {
   const node = OnePeer.up()
   node.tell({ seq: 10, ...claimNews(0, aClaim) })
   node.tell({ seq: 12, ...claimNews(1, { version: 2, group, epoch: undefined }) })
@@ -47,7 +47,7 @@ test('a frame of the past does not bring back what was said then', () => {
   assert.deepEqual(node.takeEvents(), ['claim orders-0 4', 'gone orders-0'])
 })
 
-test('what a frame says before this node was ever answered counts for nothing', () => {
+test("a frame's content is ignored until the peer has acknowledged this node", () => {
   const node = new OnePeer()
   node.liveness.transportUp(PEER)
   node.tell({ ...claimNews(0, aClaim), urgent: true }, { seq: 0 })
@@ -56,7 +56,7 @@ test('what a frame says before this node was ever answered counts for nothing', 
   assert.equal(node.last().receipt.seq, 1)
 })
 
-test('a gap is not taken in; the receipt says from where to go on', () => {
+test('a delta with a gap is not applied, and the acknowledgement says where to resume', () => {
   const node = OnePeer.up()
   node.tell({ ...claimNews(5, { ...aClaim, version: 6 }), urgent: true })
   assert.deepEqual(node.takeEvents(), [])
@@ -68,7 +68,7 @@ test('a gap is not taken in; the receipt says from where to go on', () => {
   assert.deepEqual(node.takeEvents(), ['gone orders-0'], 'what overlaps is not told twice')
 })
 
-test('a gap in the objections is not taken in', async () => {
+test('an objections delta with a gap is not applied', async () => {
   const node = OnePeer.up()
   node.liveness.claim(group, epoch(3))
   await node.turn()
@@ -80,7 +80,7 @@ test('a gap in the objections is not taken in', async () => {
   assert.equal(node.last().receipt.objections, 1)
 })
 
-test('an objection that is no higher epoch makes the peer uncounted, nothing else', async () => {
+test('an objection without a higher epoch only excludes the peer from the quorum', async () => {
   const node = OnePeer.up()
   node.liveness.claim(group, epoch(3))
   await node.turn()
@@ -97,7 +97,7 @@ test('an objection that is no higher epoch makes the peer uncounted, nothing els
   assert.equal(await node.sim.settle(confirmed), true)
 })
 
-test('one frame of news is on its way at most, and is repeated when it was lost', async () => {
+test('at most one delta frame is in flight, and it is resent if lost', async () => {
   const node = OnePeer.up()
   const { liveness, sent } = node
   liveness.claim(group, epoch(3))
@@ -124,7 +124,7 @@ test('one frame of news is on its way at most, and is repeated when it was lost'
   assert.equal(node.last().status, undefined)
 })
 
-test('an answer to an earlier frame takes back nothing of what is on its way', async () => {
+test('acknowledging an earlier frame does not rewind what is in flight', async () => {
   const node = OnePeer.up()
   node.liveness.claim(group, epoch(3))
   await node.turn()
@@ -135,7 +135,7 @@ test('an answer to an earlier frame takes back nothing of what is on its way', a
   assert.equal(node.last().claims?.after, 1)
 })
 
-test('one question is on its way at most; the next follows its answer at once', async () => {
+test('at most one round request is in flight, and the next follows its reply at once', async () => {
   const node = OnePeer.up()
   const { liveness, sent } = node
   const other = asLogId('orders-1')
@@ -160,7 +160,7 @@ test('one question is on its way at most; the next follows its answer at once', 
   assert.equal(await node.sim.settle(second), true)
 })
 
-test('an own higher epoch ends what waits for a confirmation', async () => {
+test('a higher local epoch fails pending confirmations', async () => {
   const node = OnePeer.up()
   node.liveness.claim(group, epoch(3))
   const confirmed = node.liveness.confirm(group, voterSetOf([SELF, PEER.nodeId]), epoch(3))
@@ -170,7 +170,7 @@ test('an own higher epoch ends what waits for a confirmation', async () => {
   assert.equal(await Promise.race([confirmed, node.turn()]), false)
 })
 
-test('status is told once per version', () => {
+test('each version of a status is delivered once', () => {
   const node = OnePeer.up()
   const status = { version: 3, bytes: Uint8Array.of(5) }
   node.tell({ status })
@@ -179,7 +179,7 @@ test('status is told once per version', () => {
   assert.equal(node.last().receipt.status, 3)
 })
 
-test('what was taken in is not taken back by news that end before it', async () => {
+test('an older delta does not rewind the applied version', async () => {
   const node = OnePeer.up()
   node.liveness.claim(group, epoch(3))
   await node.turn()
@@ -200,7 +200,7 @@ test('what was taken in is not taken back by news that end before it', async () 
   assert.deepEqual([receipt.claims, receipt.objections], [2, 2])
 })
 
-test('what a node has against a claim is told once, until it changes', async () => {
+test('an objection is sent once, until it changes', async () => {
   const node = OnePeer.up()
   node.epochs.set(group, epoch(6))
   node.tell(claimNews(0, aClaim))
@@ -216,7 +216,7 @@ test('what a node has against a claim is told once, until it changes', async () 
   assert.deepEqual(node.last().objections?.entries, [{ version: 2, claim: 1, objection: 7 }])
 })
 
-test('nothing is said any more against a claim that was replaced', () => {
+test('an objection to a replaced claim is no longer sent', () => {
   const node = OnePeer.up()
   node.epochs.set(group, epoch(6))
   node.tell(claimNews(0, aClaim))
@@ -228,7 +228,7 @@ test('nothing is said any more against a claim that was replaced', () => {
   )
 })
 
-test('a peer is asked to answer at once until it has; then it answers with its heartbeats', async () => {
+test('heartbeats are urgent until the peer has replied, and then its regular heartbeats suffice', async () => {
   const node = new OnePeer()
   node.liveness.transportUp(PEER)
   await node.pass(500)
@@ -241,7 +241,7 @@ test('a peer is asked to answer at once until it has; then it answers with its h
   assert.ok(!node.sent.some(({ urgent }) => urgent))
 })
 
-test('a peer that begins anew before it has answered was not up', () => {
+test('a peer that starts a new session before it has replied is not reported down', () => {
   const node = new OnePeer()
   node.liveness.transportUp(PEER)
   for (const session of [1, 2, 3]) node.tell({ session }, { seq: 0 })

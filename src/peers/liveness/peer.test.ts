@@ -1,4 +1,4 @@
-// What a node makes of one peer's receipts, also where they can't be right.
+// Tests how a node handles one peer's acknowledgements, including impossible ones.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -25,13 +25,13 @@ function pair(): { readonly peer: LivePeer; readonly own: OwnNews; readonly next
   return { peer, own, next }
 }
 
-/** The peer's answer, which says that it has this. */
+/** The peer's reply to `frame`, with the given acknowledgement. */
 const answer = (frame: Heartbeat, receipt: Partial<Receipt>): Heartbeat => ({
   ...frame,
   receipt: { ...frame.receipt, ...receipt },
 })
 
-test('what the peer has not got is told again; what it has is not', () => {
+test('only changes that the peer has not received are resent', () => {
   const { peer, own, next } = pair()
   const first = next()
   assert.equal(first.claims?.entries.length, 3)
@@ -51,7 +51,7 @@ test('what the peer has not got is told again; what it has is not', () => {
   assert.ok(peer.hasNews(own))
 })
 
-test('a peer that says it has more than it was sent is told what comes all the same', () => {
+test('a peer that acknowledges more than it was sent still gets later changes', () => {
   const { peer, own, next } = pair()
   const first = next()
   const wrong = answer(first, { seq: first.seq, claims: 99, objections: 99, status: 99 })
@@ -63,7 +63,7 @@ test('a peer that says it has more than it was sent is told what comes all the s
   assert.deepEqual([frame.claims?.entries.length, frame.objections?.entries.length, frame.status?.version], [1, 1, 2])
 })
 
-test('nothing is told before the peer is up, and nothing new before the last news was answered', () => {
+test('no delta is sent before the peer is up, or before the previous delta is acknowledged', () => {
   const { peer, own, next } = pair()
   const news = ({ claims, objections, status }: Heartbeat): unknown[] => [claims, objections, status]
   const nothing = [undefined, undefined, undefined]
@@ -86,7 +86,7 @@ test('nothing is told before the peer is up, and nothing new before the last new
   )
 })
 
-test('a round is asked for at once, once, also where heartbeats named earlier rounds that were none of the peer', () => {
+test('a round is requested at once and only once, even if heartbeats carried earlier rounds not meant for the peer', () => {
   const { peer, own, next } = pair()
   const first = next()
   const all = answer(first, { seq: first.seq, claims: 3, objections: 1, status: 1 })
@@ -103,7 +103,7 @@ test('a round is asked for at once, once, also where heartbeats named earlier ro
   assert.ok(!peer.shouldAsk)
 })
 
-test('an answer to what was never sent, or was answered, is none', () => {
+test('an acknowledgement of an unsent or already acknowledged frame is ignored', () => {
   const { peer, next } = pair()
   const first = next()
   assert.ok(!peer.answered(answer(first, { seq: first.seq + 1 }), 1_001))
@@ -112,7 +112,7 @@ test('an answer to what was never sent, or was answered, is none', () => {
   assert.equal(peer.answeredMs, 1_002)
 })
 
-test('frames count in their order, those of the present connection', () => {
+test('frames are accepted only in order and from the current connection', () => {
   const { peer, next } = pair()
   const [first, second] = [next(), next()]
   assert.ok(peer.received(second))
@@ -123,13 +123,13 @@ test('frames count in their order, those of the present connection', () => {
   assert.ok(peer.received({ ...next(), session: 2 }))
 })
 
-test('a peer without a connection is of no process', () => {
+test('a disconnected peer has no boot id', () => {
   const { peer } = pair()
   peer.disconnect()
   assert.deepEqual([peer.boot, peer.up], [undefined, false])
 })
 
-test('against a claim stands what this node knows better, said once', () => {
+test('a node objects once to a claim that conflicts with its own epoch', () => {
   const { pairing } = pair().peer
   const claim = { epoch: asLeaderEpoch(5), version: 9 }
   const judge = (epoch: number | undefined): unknown[] => {
@@ -143,7 +143,7 @@ test('against a claim stands what this node knows better, said once', () => {
   assert.deepEqual(judge(4), [true, undefined])
 })
 
-test('R9: an answer supports a claim that the peer had taken in, once its objections until then have come', () => {
+test('R9: an acknowledgement supports a claim that the peer had applied, once its earlier objections have arrived', () => {
   const { pairing } = pair().peer
   pairing.answer = { round: 4, claims: 3, objections: 2 }
   pairing.objectionsTaken = 2

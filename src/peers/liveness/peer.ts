@@ -1,6 +1,6 @@
-// What a node knows of one peer, and what it has told it. A *pairing* of sessions is one stretch of mutual support: it ends
-// with the connection, with either process, and with silence, and everything that was told in it is then told anew. A
-// frame counts only in the pairing that it names, so that nothing from before can be taken for something from after.
+// The heartbeat state for one peer: what this node has received from it and sent to it. A *pairing* is a period in which both sides
+// agree on each other's session. It ends when the connection closes, either process exits, or heartbeats time out, and all state is
+// then sent again. A frame applies only to the pairing that it names, so that stale frames are never mistaken for current ones.
 
 import { assert } from '../../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
@@ -16,10 +16,10 @@ import {
 } from './heartbeat.ts'
 import { VersionedList } from './versioned-list.ts'
 
-/** A peer says that it leads a group. */
+/** A peer's claim to lead a group. */
 export interface PeerClaim {
   readonly epoch: LeaderEpoch
-  /** In the peer's list. */
+  /** The claim's version in the peer's list of claims. */
   readonly version: number
 }
 
@@ -28,41 +28,41 @@ export interface ToldStatus {
   readonly bytes: Uint8Array
 }
 
-/** What this node tells all its peers. */
+/** The state that this node sends to all its peers. */
 export interface OwnNews {
   readonly bootId: string
   readonly claims: VersionedList<LogId, LeaderEpoch>
   readonly status: ToldStatus
-  /** The last read round that began. */
+  /** The latest ReadIndex round that has begun. */
   readonly round: number
 }
 
 class Pairing {
-  // What the peer told.
+  // State received from the peer.
   readonly claims = new Map<LogId, PeerClaim>()
   claimsTaken = 0
-  /** Own claims, by version, for which the peer can't be counted … */
+  /** The versions of this node's claims for which the peer does not count towards a quorum. */
   readonly uncounted = new Set<number>()
-  /** … and those of which it knows a higher epoch. */
+  /** The versions of this node's claims for which the peer knows a higher epoch, with that epoch. */
   readonly contested = new Map<number, LeaderEpoch>()
   objectionsTaken = 0
   statusTaken = 0
-  /** Its last read round: the next frame answers it. */
+  /** The peer's latest ReadIndex round, which the next frame acknowledges. */
   roundSeen = 0
-  /** To the last of this node's rounds: what it had taken in then, and the objections that belong to the answer. */
+  /** The peer's latest acknowledgement: the round, the claims version that it had applied, and its objections version at the time. */
   answer = { round: 0, claims: 0, objections: 0 }
 
-  // What it is told. `sent` runs ahead of `confirmed` by what is in one frame at most.
+  // State sent to the peer. `sent` is at most one frame ahead of what the peer has acknowledged.
   readonly objections = new VersionedList<number, LeaderEpoch | 'unknown'>()
   readonly sent = { claims: 0, objections: 0, status: 0 }
   claimsConfirmed = 0
-  /** The frame with the last news; no more are sent before it is answered. */
+  /** The sequence number of the last frame with a delta. No further delta is sent until it is acknowledged. */
   newsSeq = 0
-  /** The round that it should answer, and the last that it was asked for. */
+  /** The round that the peer should acknowledge, and the last round that was requested from it. */
   roundWanted = 0
   roundAsked = 0
 
-  /** `epoch`: this node's of the claimed group, where it can vouch for one. True when there is something new to say against the claim. */
+  /** Updates the objection to a claim, given this node's epoch of the group (undefined if untrusted). Returns true if it changed. */
   judge(claim: PeerClaim, epoch: LeaderEpoch | undefined): boolean {
     const objection = epoch === undefined ? 'unknown' : epoch > claim.epoch ? epoch : undefined
     if (this.objections.get(claim.version)?.value === objection) return false
@@ -71,13 +71,13 @@ class Pairing {
     return true
   }
 
-  /** The own claim of that version stands no more. */
+  /** Drops the peer's objections to this node's claim of that version, which is no longer valid. */
   forgetClaim(version: number): void {
     this.uncounted.delete(version)
     this.contested.delete(version)
   }
 
-  /** Whether the peer has answered this round, or a later one, with nothing against the own claim of that version. */
+  /** Whether the peer has acknowledged this round or a later one without objecting to this node's claim of that version. */
   supports(round: number, claim: number): boolean {
     const { answer, objectionsTaken, uncounted, contested } = this
     return (
@@ -90,32 +90,32 @@ class Pairing {
   }
 }
 
-/** So much longer a peer is given that was called silent and was only slow. Little: one that stands still must be noticed. */
+/** Timeout factor for a peer that timed out but was only slow. It is small, because a hung peer must still be detected. */
 const PATIENCE = 1.8
-/** For so long. */
+/** How long the extended timeout applies. */
 const PATIENT_MS = 60_000
 
 export class LivePeer {
   readonly nodeId: NodeId
-  /** Of its process; undefined while there is no connection. */
+  /** The boot id of the peer's process, or undefined while it is not connected. */
   boot: string | undefined
-  /** This node's with the peer, never used twice in one process. */
+  /** This node's session id with the peer. Never reused within one process. */
   session = 0
-  /** The peer's; 0: not heard yet. */
+  /** The peer's session id, or 0 until a frame has arrived. */
   remoteSession = 0
   up = false
   pairing = new Pairing()
-  /** Counts the frames to the peer. */
+  /** The sequence number of the last frame to the peer. */
   seq = 0
-  /** The last of them that was answered, and when the answer came. */
+  /** The last sequence number that the peer has acknowledged, and when that acknowledgement arrived. */
   answeredSeq = 0
   answeredMs = 0
-  /** Heartbeat intervals of this node since then. */
+  /** The number of heartbeat intervals since the last acknowledgement. */
   unanswered = 0
-  /** The last answer before it fell silent on this connection. */
+  /** The time of the last acknowledgement before the peer timed out on this connection. */
   #silentSinceMs = -Infinity
   #patientUntilMs = -Infinity
-  /** The last frame received. */
+  /** The sequence number of the last frame received. */
   #receivedSeq = 0
 
   constructor(nodeId: NodeId) {
@@ -136,7 +136,7 @@ export class LivePeer {
     this.#newPairing()
   }
 
-  /** The connection still stands. */
+  /** Ends the pairing after a heartbeat timeout, while the connection is still open. */
   fellSilent(): void {
     this.#silentSinceMs = this.answeredMs
     this.#newPairing()
@@ -147,14 +147,14 @@ export class LivePeer {
     this.pairing = new Pairing()
   }
 
-  /** False: an old frame, or one of an old connection. */
+  /** Records the frame's sequence number. Returns false if the frame is stale or from an old session. */
   received({ session, seq }: Heartbeat): boolean {
     if (session < this.remoteSession || seq <= this.#receivedSeq) return false
     this.#receivedSeq = seq
     return true
   }
 
-  /** The peer says what it has; true when that is the answer to a frame not answered before. */
+  /** Records the frame's acknowledgement. Returns true if it covers a frame that was not acknowledged before. */
   answered({ receipt }: Heartbeat, nowMs: number): boolean {
     if (receipt.seq <= this.answeredSeq || receipt.seq > this.seq) return false
     this.answeredSeq = receipt.seq
@@ -163,18 +163,18 @@ export class LivePeer {
     return true
   }
 
-  /** Where it answers on the same connection after all, patience would have bridged a short silence, no other. */
+  /** Called when the peer comes up. Extends its timeout if the longer one would have covered its last silence on this connection. */
   cameBack(electionTimeoutMs: number, nowMs: number): void {
     const silentMs = nowMs - this.#silentSinceMs
     if (silentMs <= PATIENCE * electionTimeoutMs) this.#patientUntilMs = nowMs + PATIENT_MS
   }
 
-  /** So many election timeouts of silence count. */
+  /** The number of election timeouts of silence after which the peer is down. */
   patience(nowMs: number): number {
     return nowMs < this.#patientUntilMs ? PATIENCE : 1
   }
 
-  /** After `answered`: goes on from what the peer has, be it less than what was sent because a frame was lost. */
+  /** Call after `answered`. Resumes from the versions that the peer has, which are lower than those sent if a frame was lost. */
   confirmed({ receipt }: Heartbeat): void {
     const { pairing } = this
     if (this.answeredSeq < pairing.newsSeq) return
@@ -186,14 +186,14 @@ export class LivePeer {
     pairing.objections.prune(sent.objections)
   }
 
-  /** Whether there is something to tell at once; a status goes with the next heartbeat. */
+  /** Whether there are changes to send at once. A status change waits for the next heartbeat. */
   hasNews(own: OwnNews): boolean {
     const { sent, objections } = this.pairing
     if (!this.#mayTell) return false
     return sent.claims < own.claims.version || sent.objections < objections.version
   }
 
-  /** Nothing waits to be sent or answered. */
+  /** Whether nothing is waiting to be sent or acknowledged. */
   isIdle(own: OwnNews): boolean {
     if (!this.#mayTell || this.awaitsRound || this.hasNews(own)) return false
     return this.pairing.sent.status >= own.status.version
@@ -203,7 +203,7 @@ export class LivePeer {
     return this.up && this.pairing.newsSeq <= this.answeredSeq
   }
 
-  /** Whether it should be asked for a round at once: one question is on its way at most. */
+  /** Whether a round should be requested from the peer now. At most one request is in flight. */
   get shouldAsk(): boolean {
     const { roundWanted, roundAsked, answer } = this.pairing
     return roundWanted > answer.round && roundAsked <= answer.round
@@ -213,7 +213,7 @@ export class LivePeer {
     return this.pairing.roundWanted > this.pairing.answer.round
   }
 
-  /** The next frame. `urgent`: it wants an answer even if there is nothing to confirm in it. */
+  /** Builds the next frame. `urgent` requests an immediate reply even if the frame has no changes to acknowledge. */
   compose(own: OwnNews, urgent: boolean): Heartbeat {
     assert(this.boot !== undefined, () => `node ${this.nodeId} is not connected`)
     const { pairing } = this
@@ -245,7 +245,7 @@ export class LivePeer {
     }
   }
 
-  /** The transport has taken the frame. */
+  /** Records that the transport has accepted the frame. */
   didSend(frame: Heartbeat): void {
     const { pairing } = this
     const { claims, objections, status, round } = frame

@@ -1,4 +1,4 @@
-// Rounds of confirmations: who shares one, who waits for the next, and what ends a wait (law R9).
+// Tests ReadIndex rounds: which calls share one, which wait for the next, and what ends a wait (law R9).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -14,7 +14,7 @@ const ALL = nodes(1, 2, 3)
 
 class Node {
   readonly time = new FakeClock()
-  /** `round: nodes` of what was asked. */
+  /** The rounds requested so far, as `round: nodes`. */
   readonly asked: string[] = []
   /** The last round that each node has answered. */
   readonly answered = new Map<number, number>()
@@ -39,7 +39,7 @@ class Node {
   }
 }
 
-test('all groups of a turn share a round; it is confirmed by a majority, this node included', async () => {
+test('calls in one event loop turn share a round, which a majority including this node confirms', async () => {
   const node = new Node()
   const a = node.confirm()
   const b = node.confirm(B, nodes(1, 3, 4))
@@ -64,7 +64,7 @@ test('a joint configuration needs a majority of each set', async () => {
   assert.equal(joint.value, true)
 })
 
-test('a call that comes after its round began waits for the next one, which begins when that has ended', async () => {
+test("a call made after its group's round began waits for the next round, which starts when that one ends", async () => {
   const node = new Node()
   const first = node.confirm()
   await node.time.advance(0)
@@ -77,7 +77,7 @@ test('a call that comes after its round began waits for the next one, which begi
   assert.equal(second.value, true)
 })
 
-test('calls with the same voters are one; with others the earlier one is not confirmed', async () => {
+test('calls with the same voters are merged, and a call with other voters fails the earlier one', async () => {
   for (const others of [nodes(1, 2, 4), nodes(1, 2, 3, 4), nodes(1, 2)]) {
     const node = new Node()
     const first = node.confirm()
@@ -89,7 +89,7 @@ test('calls with the same voters are one; with others the earlier one is not con
   }
 })
 
-test('what waits too long ends as not confirmed, in whichever round it is', async () => {
+test('a call that times out is not confirmed, whichever round it is in', async () => {
   const node = new Node()
   const first = node.confirm()
   await node.time.advance(500)
@@ -117,7 +117,7 @@ test('what waits too long ends as not confirmed, in whichever round it is', asyn
   assert.deepEqual([fourth.value, behind.value], [false, false])
 })
 
-test('a claim that is given up fails all of its group, and no other', async () => {
+test('withdrawing a claim fails all calls of its group, and no others', async () => {
   const node = new Node()
   const first = node.confirm()
   await node.time.advance(0)
@@ -129,7 +129,7 @@ test('a claim that is given up fails all of its group, and no other', async () =
   assert.deepEqual(node.asked, ['1: 2 3', '2: 2 3'])
 })
 
-test('a sole voter needs nobody; who ends confirms nothing', async () => {
+test('a sole voter confirms at once, and a closed batcher confirms nothing', async () => {
   const node = new Node()
   const alone = node.confirm(A, nodes(1))
   const b = node.confirm(B)

@@ -11,9 +11,9 @@ export interface ReadIndexBatcherOptions {
   readonly env: { readonly clock: Clock; readonly timers: Timers }
   readonly self: NodeId
   readonly timeoutMs: number
-  /** The round begins now: ask these nodes. */
+  /** Called when a round begins, to request acknowledgements from these nodes. */
   ask(round: number, nodes: ReadonlySet<NodeId>): void
-  /** The node has answered this round or a later one, and then knew of the claim and had nothing against it. */
+  /** Whether the node has acknowledged this round or a later one, knowing the claim and without objecting to it. */
   supports(node: NodeId, round: number, claim: number): boolean
 }
 
@@ -33,7 +33,7 @@ export class ReadIndexBatcher {
   readonly #options: ReadIndexBatcherOptions
   #round = 0
   #beginning: Timer | undefined
-  /** In a round; the next of the same group waits `behind` it. */
+  /** Waiters whose round has begun. A later call for the same group waits in `#behind`. */
   readonly #inRound = new Map<LogId, Waiter>()
   readonly #next = new Map<LogId, Waiter>()
   readonly #behind = new Map<LogId, Waiter>()
@@ -42,7 +42,7 @@ export class ReadIndexBatcher {
     this.#options = options
   }
 
-  /** The last that began. */
+  /** The latest round that has begun. */
   get round(): number {
     return this.#round
   }
@@ -69,14 +69,14 @@ export class ReadIndexBatcher {
     return promise
   }
 
-  /** The node has answered, or what it has against this node's claims has changed. */
+  /** Re-evaluates the waiters after the node has acknowledged a round or changed its objections. */
   advanced(node: NodeId): void {
     for (const waiter of this.#inRound.values()) {
       if (waiter.voters.has(node) && this.#isConfirmed(waiter)) this.#end(waiter, true)
     }
   }
 
-  /** The claim is given up, or contested. */
+  /** Fails all waiters of the group, because its leadership claim was withdrawn or contested. */
   fail(group: LogId): void {
     for (const queue of [this.#behind, this.#next]) {
       queue.get(group)?.resolve(false)
@@ -86,7 +86,7 @@ export class ReadIndexBatcher {
     if (waiter !== undefined) this.#end(waiter, false)
   }
 
-  /** Ends what has waited too long. */
+  /** Fails the waiters that have timed out. */
   expire(): void {
     const before = this.#options.env.clock.monotonicMs() - this.#options.timeoutMs
     for (const queue of [this.#behind, this.#next]) {

@@ -1,5 +1,4 @@
-// Who counts as silent, and who does not: a peer is given up for what it does not answer, never for time in which this process
-// itself stood still.
+// Tests failure detection: a peer is declared down for unanswered heartbeats, never because this process itself was paused.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,7 +7,7 @@ import { GROUP as group, lead, started, type World } from './testing/world.ts'
 /** Law R8: node 2 may stay quiet as a follower of node 1. */
 const supports = (world: World): boolean => world.node(2).liveness.claimsOf(world.node(1).id).get(group)?.epoch === 3
 
-test('silence in one direction is silence for both, and both come back', async () => {
+test('one-way silence takes both sides down, and both recover', async () => {
   const world = await started()
   lead(world, 3)
   await world.runFor(50)
@@ -28,7 +27,7 @@ test('silence in one direction is silence for both, and both come back', async (
   assert.equal(supports(world), true)
 })
 
-test('a node that only one side has given up is told everything anew', async () => {
+test('all state is sent again if only one side has timed out', async () => {
   const world = await started()
   lead(world, 3)
   await world.runFor(50)
@@ -50,9 +49,9 @@ test('a node that only one side has given up is told everything anew', async () 
   assert.equal(supports(world), true)
 })
 
-test('a stall alone makes no peer silent', async () => {
+test('a local process pause alone does not time out any peer', async () => {
   const world = await started()
-  // The peers hear nothing of it: with an election timeout of their own they would give up this node.
+  // The peers receive nothing meanwhile, so a pause of a full election timeout would make them declare this node down.
   for (const seconds of [0.6, 0.9]) {
     world.node(2).pause()
     await world.runFor(seconds * 1_000)
@@ -74,7 +73,7 @@ test('a stall alone makes no peer silent', async () => {
   assert.deepEqual(down, [], 'neither of two that stood still gives up the other')
 })
 
-test('nodes that stand still again and again do not give each other up', async () => {
+test('nodes that pause repeatedly do not declare each other down', async () => {
   const world = await started()
   for (let round = 0; round < 40; round++) {
     for (const node of world.nodes) node.pause()
@@ -87,7 +86,7 @@ test('nodes that stand still again and again do not give each other up', async (
   for (const node of world.nodes) assert.deepEqual(node.takeEvents(), [])
 })
 
-test('a peer that was silent and only slow is given longer for a minute; one that stood still is not', async () => {
+test('a peer that timed out but was only slow gets a longer timeout for a minute, unlike one that hung', async () => {
   const world = await started()
   const silentAfterMs = async (cutMs: number): Promise<number> => {
     let ms = 0
@@ -113,7 +112,7 @@ test('a peer that was silent and only slow is given longer for a minute; one tha
   assert.ok((await silentAfterMs(1_300)) > 0)
 })
 
-test('a peer that stood still is noticed as soon the next time', async () => {
+test('a peer that hung is detected just as quickly the next time', async () => {
   const world = await started()
   for (let i = 0; i < 5; i++) {
     world.node(2).pause()
@@ -126,7 +125,7 @@ test('a peer that stood still is noticed as soon the next time', async () => {
   }
 })
 
-test('two far from each other that both stood still do not give each other up', async () => {
+test('two distant nodes that both paused do not declare each other down', async () => {
   const world = await started({ nodes: 2 })
   for (const link of world.links) link.delayMsMin = link.delayMsMax = 75
   await world.runFor(1_000)
@@ -139,7 +138,7 @@ test('two far from each other that both stood still do not give each other up', 
   for (const node of world.nodes) assert.deepEqual(node.takeEvents(), [])
 })
 
-test('a peer that is far away comes up, however long it was gone', async () => {
+test('a distant peer comes up, however long it was gone', async () => {
   const world = await started({ nodes: 2 })
   for (const link of world.links) link.delayMsMin = link.delayMsMax = 75
   world.disconnect(1, 2)
@@ -149,7 +148,7 @@ test('a peer that is far away comes up, however long it was gone', async () => {
   assert.deepEqual(world.node(1).takeEvents(), ['down 2 lost', 'up 2'])
 })
 
-test('the answers that came while a process stood still are read before it gives anybody up', async () => {
+test('replies that arrived during a process pause are read before any peer is declared down', async () => {
   const world = await started({ nodes: 2 })
   const [one, two] = [world.node(1), world.node(2)]
   for (let i = 0; i < 20; i++) {
@@ -165,7 +164,7 @@ test('the answers that came while a process stood still are read before it gives
   assert.deepEqual(one.takeEvents(), [])
 })
 
-test('a short silence that ends with the connection says nothing of the next one', async () => {
+test('a short silence that ends in a disconnect does not extend the timeout of the next connection', async () => {
   const world = await started({ nodes: 2 })
   const isUpAfterCut = async (): Promise<boolean> => {
     for (const link of world.links) link.cut = true

@@ -1,4 +1,4 @@
-// The versioned list against a plain map, read by a reader that takes it in piece by piece.
+// Compares the versioned list with a plain map, using a reader that applies its changes incrementally.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -13,7 +13,7 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('prune'), key: fc.constant('') }) },
 )
 
-test('a reader of the changes ends with what the list holds', () => {
+test("a reader that applies all changes ends up with the list's content", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), fc.integer({ min: 1, max: 4 }), (steps, n) => {
       const list = new VersionedList<string, number>()
@@ -62,7 +62,7 @@ test('a reader of the changes ends with what the list holds', () => {
   )
 })
 
-test('memory follows what is in the list, not its history', () => {
+test("memory use depends on the list's size, not on its history", () => {
   const list = new VersionedList<number, number>()
   for (let i = 0; i < 100_000; i++) list.set(i % 10, i)
   const { entries, through } = list.after(0, 1_000, () => 1)
@@ -83,7 +83,7 @@ test('a forgotten entry leaves no trace', () => {
   )
 })
 
-test('a version is of what it set, while that stands', () => {
+test('a version resolves to the entry that it set, until that is superseded', () => {
   const list = new VersionedList<string, number>()
   list.set('a', 1)
   list.set('b', 2)

@@ -1,29 +1,29 @@
-// A map whose changes are numbered 1, 2, 3, …, so that a peer that has taken it in up to some version can be told the rest:
-// the entries that changed since, in the order of their last change. Version 0 knows nothing, so that "after 0" is the
-// whole map. Costs follow the changes; nothing here walks the entries that did not change.
+// A map whose changes are numbered 1, 2, 3, …, so that a peer that has applied it up to some version can be sent the delta: the
+// entries changed since then, in the order of their last change. Version 0 is empty, so "after 0" is the whole map. Costs are
+// proportional to the changes, because unchanged entries are never scanned.
 
 import { assert } from '../../base/assert.ts'
 
 export interface VersionedEntry<K, V> {
   readonly version: number
   readonly key: K
-  /** Undefined: removed. */
+  /** Undefined if the key was removed. */
   readonly value: V | undefined
 }
 
 export class VersionedList<K, V> {
   #version = 0
   readonly #entries = new Map<K, VersionedEntry<K, V>>()
-  /** Ascending by version; entries that later ones replaced remain until the next sweep. */
+  /** Sorted by version. Superseded entries remain until the next compaction. */
   #changes: VersionedEntry<K, V>[] = []
   readonly #removals: VersionedEntry<K, V>[] = []
 
-  /** Of the last change. */
+  /** The version of the latest change. */
   get version(): number {
     return this.#version
   }
 
-  /** Entries in memory, removed ones that were not pruned included. */
+  /** The number of entries in memory, including removals that have not been pruned. */
   get size(): number {
     return this.#entries.size
   }
@@ -33,7 +33,7 @@ export class VersionedList<K, V> {
     return isPresent(entry) ? entry : undefined
   }
 
-  /** What the version set, unless it was replaced or removed since. */
+  /** Returns the entry that this version set, unless it has since been replaced or removed. */
   at(version: number): (VersionedEntry<K, V> & { readonly value: V }) | undefined {
     const change = this.#changes[this.#firstAfter(version - 1)]
     if (change === undefined || change.version !== version) return undefined
@@ -52,12 +52,12 @@ export class VersionedList<K, V> {
     this.#removals.push(removal)
   }
 
-  /** Takes the entry away without a trace: whoever reads the list knows by other means that it is void. */
+  /** Deletes the entry without recording a removal. Readers must know by other means that it is invalid. */
   forget(key: K): void {
     this.#entries.delete(key)
   }
 
-  /** Every reader has taken in the removals up to the version. */
+  /** Drops the removals up to this version, which every reader must have applied. */
   prune(through: number): void {
     let pruned = 0
     for (const removal of this.#removals) {
@@ -68,7 +68,7 @@ export class VersionedList<K, V> {
     this.#removals.splice(0, pruned)
   }
 
-  /** The changes after the version that still stand, as long as they fit: `costOf` of all taken is at most `budget`. */
+  /** Returns the current changes after `version`, as many as fit: the sum of their `costOf` is at most `budget`. */
   after(
     version: number,
     budget: number,

@@ -27,13 +27,13 @@ export interface ListExchangeOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log' | 'host'>
   readonly cluster: ClusterNode
   readonly membership: MemberTable
-  /** From `--join`: asked at the start, and while no peer is connected. */
+  /** The addresses from `--join`. They are contacted at startup, and while no peer is connected. */
   readonly seeds: readonly NetAddress[]
-  /** Asked all the time: where a removed founder with an empty directory would found a second cluster. */
+  /** Addresses that are polled continuously, because a removed founder with an empty directory would found a second cluster there. */
   readonly formerAddresses: () => readonly NetAddress[]
-  /** The advertised Kafka ports of the member at this Raft address, where the metadata has them. */
+  /** The advertised Kafka ports of the member at this Raft address, if the metadata has them. */
   readonly kafkaPortsAt: (address: NetAddress) => readonly number[] | undefined
-  /** A member of another cluster with the same secret has called. */
+  /** Called when a member of another cluster with the same secret has connected. */
   readonly onOtherCluster: (other: OtherCluster) => void
   readonly admit: (directoryId: string, request: JoinRequest) => Promise<MemberResponse>
 }
@@ -61,7 +61,7 @@ export class ListExchange {
     this.#timer = env.timers.after(FIRST_CHECK_MS, () => this.#checkPeers(seeds))
   }
 
-  /** Resolves when a seed has sent its list, or all have failed to. A seed that is there but silent may have one, and is waited for. */
+  /** Resolves when a seed has sent its list, or all seeds have failed. A seed that times out may have a list, so it is retried. */
   async askSeeds(onSilent: (seed: NetAddress) => void): Promise<void> {
     const { seeds, membership } = this.#options
     const ask = async (seed: NetAddress): Promise<void> => {

@@ -16,14 +16,14 @@ const FORMAT = 'chronik-members'
 const VERSION = 1
 
 export interface MemberFile {
-  /** Null: the node was removed, its data is set aside, and the directory has yet to join again. */
+  /** Null if the node was removed, its data was set aside, and the directory has not joined again yet. */
   readonly nodeId: NodeId | null
   /** `--peers` at the last start, to tell which addresses an operator has changed since. */
   readonly peers: readonly PeerAddress[]
   readonly list: MemberList
 }
 
-/** Undefined: there is none. Fails with StoreError `corrupt`, or DiskError. */
+/** Returns undefined if there is no member file. Fails with StoreError `corrupt`, or DiskError. */
 export async function readMemberFile(disk: Disk, directory: string): Promise<MemberFile | undefined> {
   if ((await disk.stat(directory))?.kind !== 'directory') return undefined
   const path = `${directory}/${MEMBER_FILE}`
@@ -31,7 +31,7 @@ export async function readMemberFile(disk: Disk, directory: string): Promise<Mem
   return bytes === undefined ? undefined : decodeMemberFile(bytes, path)
 }
 
-/** Durable when it resolves. */
+/** The file is durable when the promise resolves. */
 export function writeMemberFile(disk: Disk, directory: string, file: MemberFile): Promise<void> {
   return writeFileWhole(disk, directory, MEMBER_FILE, encodeMemberFile(file))
 }

@@ -10,7 +10,7 @@ import type { PeerAddress } from '../transport/transport.ts'
 import { fieldsOf, wholeNumberOf, listOf, textOf } from './json-fields.ts'
 
 export interface Member extends Voter, PeerAddress {
-  /** Rises whenever the node announces another address. */
+  /** Incremented whenever the node announces a new address. */
   readonly addressEpoch: number
 }
 
@@ -28,7 +28,7 @@ export const memberOf = (list: MemberList, nodeId: NodeId): Member | undefined =
 export const isSameAddress = (a: NetAddress, b: NetAddress): boolean =>
   hostPort(a).toLowerCase() === hostPort(b).toLowerCase()
 
-/** Of two addresses with the same epoch, the one in `own` stays. A list of another cluster changes nothing. */
+/** Merges two lists. If two addresses have the same epoch, the one in `own` wins. A list of another cluster is ignored. */
 export function mergeLists(own: MemberList, other: MemberList): MemberList {
   if (own.clusterId !== other.clusterId) return own
   const removed = new Set([...own.removed, ...other.removed])
@@ -46,7 +46,7 @@ export function mergeLists(own: MemberList, other: MemberList): MemberList {
   }
 }
 
-/** The list in which this node has announced this address. */
+/** Returns the list with the node's address set to this one. The address epoch is incremented if the address changed. */
 export function withAnnounced(list: MemberList, { nodeId, host, port }: PeerAddress): MemberList {
   const members = list.members.map((member) =>
     member.nodeId !== nodeId || isSameAddress(member, { host, port })
@@ -56,7 +56,7 @@ export function withAnnounced(list: MemberList, { nodeId, host, port }: PeerAddr
   return { ...list, members }
 }
 
-/** The list in which the node's address in `own` wins over the one that `other` has for it. */
+/** Returns `own` with the node's address epoch raised, so that its address wins over a different one in `other`. */
 export function withReannounced(own: MemberList, other: MemberList, nodeId: NodeId): MemberList {
   const stale = memberOf(other, nodeId)
   const members = own.members.map((member) =>
@@ -84,7 +84,7 @@ export function withPeersOption(
   return { ...list, members }
 }
 
-/** From parsed JSON. Throws MalformedJson. */
+/** Validates parsed JSON as a member list. Throws MalformedJson. */
 export function parseMemberList(value: unknown): MemberList {
   const { clusterId, members, removed } = fieldsOf(value, 'members')
   return {

@@ -14,7 +14,7 @@ const VERSION = 1
 const LENGTH_BYTES = 4
 const MESSAGE_BYTES_MAX = 1 << 20
 
-/** The two nodes merge each other's lists. */
+/** Asks the receiver to merge this member list and return its own. */
 export interface ListRequest {
   readonly kind: 'list'
   readonly list: MemberList | null
@@ -22,14 +22,14 @@ export interface ListRequest {
   readonly kafkaPorts?: readonly number[]
 }
 
-/** The directory id is the one in the caller's handshake. */
+/** Asks to join the cluster. The caller's directory id is taken from its handshake. */
 export interface JoinRequest {
   readonly kind: 'join'
-  /** Of a node that was removed and joins again. */
+  /** The caller's old member list, if it was removed and is joining again. */
   readonly list: MemberList | null
   readonly nodeId: NodeId | null
   readonly address: NetAddress
-  /** False: the directory holds data, so it is admitted only if it is a member already, which has lost its member file. */
+  /** If false, the directory holds data, so it is admitted only if it is an existing member that has lost its member file. */
   readonly isEmpty: boolean
   readonly machine: string | null
   readonly levels: LevelRange
@@ -42,7 +42,7 @@ export type MemberRequest = ListRequest | JoinRequest
 
 export type MemberResponse =
   | { readonly kind: 'list'; readonly list: MemberList | null }
-  /** `replaced`: the directories that took the place of lost ones (law R6). */
+  /** `replaced` lists the directories that have replaced lost ones (law R6). */
   | {
       readonly kind: 'admitted'
       readonly nodeId: NodeId

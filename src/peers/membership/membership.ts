@@ -1,4 +1,4 @@
-// This node's list of members: its one owner, which merges what the metadata and other nodes report, and keeps the member file current.
+// The single owner of this node's member list. It merges what the metadata and other nodes report, and keeps the member file up to date.
 
 import type { NodeId } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
@@ -18,14 +18,14 @@ import {
 export interface MemberTableOptions {
   readonly env: Pick<Env, 'disk' | 'timers' | 'log' | 'host'>
   readonly dataDir: string
-  /** With the address at which the other nodes reach it. */
+  /** This node, with the address at which the other nodes reach it. */
   readonly self: Voter & PeerAddress
   /** From `--peers`. */
   readonly peers: readonly PeerAddress[]
   readonly file: MemberFile | undefined
 }
 
-/** `addressesChanged`: the change is not one that the other nodes learn from the metadata. */
+/** `addressesChanged` is true if a node announced a new address, which the other nodes cannot learn from the metadata. */
 export type MemberTableListener = (list: MemberList, addressesChanged: boolean) => void
 
 const RETRY_MS = 1_000
@@ -37,7 +37,7 @@ export class MemberTable {
   readonly #onRemoved: () => void
   readonly #listeners: MemberTableListener[] = []
   #list: MemberList | undefined
-  /** The directory's cluster. Until it is known, nothing is written: the list may be of a cluster that refuses the node. */
+  /** The directory's cluster. Nothing is written until it is known, because the list may be from a cluster that rejects this node. */
   #clusterId: string | undefined
   /** The content of the member file. */
   #written: Uint8Array
@@ -56,7 +56,7 @@ export class MemberTable {
     if (file !== undefined) this.#set(this.#withPeersOption(file.list, file.peers))
   }
 
-  /** Undefined until the cluster is known to be at `Level.MEMBERSHIP`; its members are then its founders. */
+  /** Undefined until the cluster is known to be at `Level.MEMBERSHIP`. Until then, its members are its founders. */
   get list(): MemberList | undefined {
     return this.#list
   }
@@ -79,7 +79,7 @@ export class MemberTable {
     this.#listeners.push(listener)
   }
 
-  /** The directory belongs to this cluster. */
+  /** Records that the directory belongs to this cluster, and discards a list of any other. */
   bind(clusterId: string): void {
     this.#clusterId = clusterId
     if (this.#list?.clusterId !== clusterId) this.#list = undefined
@@ -94,7 +94,10 @@ export class MemberTable {
     )
   }
 
-  /** A node that does not dial back has this list: it may have another address for this node, of the same epoch. */
+  /**
+   * Handles the list of a peer that does not dial back. If that has a different address for this node, this node's address epoch is
+   * raised.
+   */
   reannounce(other: MemberList): void {
     const { nodeId, directoryId } = this.#options.self
     const list = this.#list
@@ -103,12 +106,12 @@ export class MemberTable {
     this.#set(withReannounced(list, other, nodeId))
   }
 
-  /** A replacement disk of the node is at another address, and can't announce that before it has taken the lost one's place. */
+  /** Announces a new address on behalf of a node's replacement disk, which cannot do so itself until it has taken over. */
   announceFor(nodeId: NodeId, { host, port }: Omit<PeerAddress, 'nodeId'>): void {
     if (this.#list !== undefined) this.#set(withAnnounced(this.#list, { nodeId, host, port }))
   }
 
-  /** True once the present list is durable; false if the disk is full or the node is closing. */
+  /** Resolves to true once the current list is durable, or to false if the disk is full or the node is closing. */
   flush(): Promise<boolean> {
     this.#writing = this.#writing.then(() => this.#write())
     return this.#writing
@@ -121,7 +124,7 @@ export class MemberTable {
     await this.#writing
   }
 
-  /** This node's own address is announced instead, under a new epoch, or the other nodes would keep the old one. */
+  /** Applies `--peers` to the other nodes only. This node's own address is announced under a new epoch, or peers would keep the old one. */
   #withPeersOption(list: MemberList, before: readonly PeerAddress[]): MemberList {
     const { self, peers } = this.#options
     return withPeersOption(list, { peers: peers.filter(({ nodeId }) => nodeId !== self.nodeId), before })
@@ -145,7 +148,7 @@ export class MemberTable {
   async #write(): Promise<boolean> {
     const { env, dataDir, self, peers } = this.#options
     const list = this.#list
-    // An empty directory of a removed founder records that too, so that it never founds a cluster.
+    // A removed founder records its removal even in an empty directory, so that it never founds a cluster.
     const isBound = this.#clusterId !== undefined || this.isRemoved
     if (this.#closed || list === undefined || !isBound) return false
     const file = { nodeId: self.nodeId, peers, list }

@@ -1,4 +1,4 @@
-// A node is a client of another one: its connection carries bytes as any does, and the lanes between the two know nothing of it.
+// Tests Kafka client connections between nodes. They carry raw bytes, independently of the control and data lanes.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -19,7 +19,7 @@ async function twoNodes(onClient?: (from: NodeIdentity, connection: Connection) 
   return { simulation, one, two }
 }
 
-test('a client of another node is known as the node that it is', async () => {
+test('a client connection is identified by the node that opened it', async () => {
   const clients: string[] = []
   const { simulation, one, two } = await twoNodes(({ nodeId }, connection) => {
     connection.start({
@@ -50,7 +50,7 @@ test('a client of another node is known as the node that it is', async () => {
   for (const node of [one, two]) assert.ok(!node.heard.some((line) => line.startsWith('down')))
 })
 
-test('a node that takes no clients says so, and stays connected', async () => {
+test('a node without a client handler refuses the connection, and its peer session stays up', async () => {
   const { simulation, one, two } = await twoNodes()
   const refused = one.transport.connectClient(asNodeId(2), 1_000)
   await assert.rejects(simulation.settle(refused), (error) => error instanceof NetError && error.code === NOT_TAKEN)

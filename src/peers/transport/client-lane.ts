@@ -1,6 +1,6 @@
-// Connections by which a node is a Kafka client of another one. They come to the Raft port, where a node shows that it is one, and
-// carry the client's bytes from then on: so they take no login, whatever the listeners for clients ask, and hold up neither heartbeats
-// nor entries. Membership requests (`membership/member-messages.ts`) use the same kind of connection.
+// Connections over which one node acts as a Kafka client of another. They go to the Raft port, authenticate with the node handshake,
+// and then carry raw client bytes. So they need no further authentication, whatever the client listeners require, and they delay
+// neither heartbeats nor log entries. Membership requests (`membership/member-messages.ts`) use the same kind of connection.
 
 import { assert } from '../../base/assert.ts'
 import { asNodeId } from '../../base/brand.ts'
@@ -11,7 +11,7 @@ import { keyFor, shouldEncrypt } from './encryption.ts'
 import type { TransportContext } from './transport-context.ts'
 import type { PeerAddress } from './transport.ts'
 
-/** The other side is no node that takes clients so; nothing was asked of it. */
+/** The error code for a peer that refuses this kind of connection. No request has been sent to it. */
 export const NOT_TAKEN = 'EPROTO'
 
 /** The other side accepted the connection, but the handshake failed. `closed`: it closed the connection without a refusal. */
@@ -35,7 +35,7 @@ export class HandshakeTimeout extends NetError {
 
 export type DialContext = Pick<TransportContext, 'env' | 'self' | 'secret' | 'encryption' | 'nonce' | 'opened' | 'gone'>
 
-/** A connection after its handshake, as if it had just been made. Whoever started it passes on what happens to it. */
+/** Presents a connection that has finished its handshake as a fresh one. The code that ran the handshake forwards its events. */
 export class HandedConnection implements Connection {
   readonly remote: NetAddress
   readonly local: NetAddress
@@ -48,7 +48,7 @@ export class HandedConnection implements Connection {
     this.#connection = connection
     this.remote = connection.remote
     this.local = connection.local
-    // Nobody listens yet.
+    // Pause until `start` sets the handlers.
     connection.pause()
   }
 
@@ -99,7 +99,7 @@ export class HandedConnection implements Connection {
   }
 }
 
-/** Fails with NetError, with the code NOT_TAKEN where the other side refuses. */
+/** Opens a Kafka client connection to a peer. Fails with NetError, with code NOT_TAKEN if the peer refuses. */
 export function dialClient(
   context: DialContext,
   to: PeerAddress,
@@ -108,7 +108,7 @@ export function dialClient(
   return dial(context, to, { ...options, lane: 'client' })
 }
 
-/** To whichever node listens at the address. Fails with NetError. */
+/** Opens a membership connection to whichever node listens at the address. Fails with NetError. */
 export function dialMember(context: DialContext, { host, port }: NetAddress, timeoutMs: number): Promise<Connection> {
   const encrypts = context.encryption?.policy === 'required'
   return dial(context, { nodeId: asNodeId(0), host, port }, { timeoutMs, encrypts, lane: 'member' })

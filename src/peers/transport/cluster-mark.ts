@@ -1,8 +1,8 @@
-// Which cluster a node belongs to, as it says in its first message. A name may lead to the address that a node had before, where another
-// cluster's may be by now: with the same node ids, and with the same secret where both were set up alike.
+// Marks handshake nonces with the sender's cluster. A host name may resolve to a node's former address, where a node of another
+// cluster may run by now, with the same node id and, if both were set up alike, the same secret.
 //
-// A nonce begins with it, as an acceptor's ends with its offer to encrypt. The proofs cover nonces, and to builds that know of no mark it
-// is a nonce like any other. Nodes that belong to no cluster yet say nothing.
+// The mark is at the start of the nonce, just as an acceptor's encryption offer is at its end. The proofs cover the nonces, and older
+// builds see an ordinary nonce. A node that belongs to no cluster yet adds no mark.
 
 import { hmacSha256 } from '../../security/mac.ts'
 
@@ -10,7 +10,7 @@ const HEAD = new TextEncoder().encode('from')
 const MARK_BYTES = 8
 const HEAD_AND_MARK_BYTES = HEAD.length + MARK_BYTES
 
-/** `clusterId` undefined: the nonce as it is. */
+/** Returns the nonce with the cluster's mark, or unchanged if `clusterId` is undefined. */
 export function marked(nonce: Uint8Array, clusterId: string | undefined): Uint8Array {
   if (clusterId === undefined) return nonce
   const said = nonce.slice()
@@ -19,7 +19,7 @@ export function marked(nonce: Uint8Array, clusterId: string | undefined): Uint8A
   return said
 }
 
-/** The nonce of a node that does not say which cluster it belongs to. */
+/** Returns the nonce with its cluster mark erased. */
 export function unmarked(nonce: Uint8Array): Uint8Array {
   return nonce.slice().fill(0, 0, HEAD_AND_MARK_BYTES)
 }

@@ -1,5 +1,5 @@
-// When a peer's lane is dialled: one attempt at a time, at once when there is a reason to, else after a pause that grows
-// with each failure.
+// Schedules the connection attempts for one lane to a peer. It makes one attempt at a time: at once if there is reason to expect
+// success, and otherwise with exponential backoff.
 
 import type { Timer } from '../../env/env.ts'
 import { backoffMs, wideJitter } from '../../env/retry.ts'
@@ -9,11 +9,11 @@ import type { Lane, PeerAddress } from './transport.ts'
 
 const PAUSE_MS_MIN = 20
 const PAUSE_MS_MAX = 500
-/** Where it is encrypted, the other side has to answer twice before it is connected. */
+/** The minimum time given to an encrypted attempt, which needs two round trips to connect. */
 const ENCRYPTING_MS_MIN = 100
-/** An answer that is still missing then is not on its way. */
+/** A connected attempt without a handshake response after this long is considered hung. */
 const HANGING_MS_MIN = 1_000
-/** Nor is anything then, however far the node: its machine was gone for a moment. */
+/** After this long an attempt is considered lost, however distant the node, because its machine must have been briefly down. */
 const LOST_MS = 2_000
 
 export class Dialler {
@@ -36,7 +36,7 @@ export class Dialler {
     this.#owner = options.owner
   }
 
-  /** There is reason to think that it works now. An attempt that hangs since before (a lost SYN) is given up for it. */
+  /** Dials at once, because the peer is likely reachable now. An earlier attempt that hangs (a lost SYN) is abandoned. */
   now(): void {
     const attempt = this.#attempt
     if (attempt !== undefined) {
@@ -48,7 +48,7 @@ export class Dialler {
     this.#begin()
   }
 
-  /** After a pause, unless an attempt is under way. */
+  /** Dials after a backoff, unless an attempt is in progress. */
   later(): void {
     if (this.#attempt !== undefined || this.#timer !== undefined) return
     const { random, timers } = this.#context.env
@@ -67,26 +67,26 @@ export class Dialler {
     this.#timer = undefined
   }
 
-  /** The next pause is a short one again. */
+  /** Resets the backoff. */
   resetPause(): void {
     this.#failures = 0
   }
 
-  /** The attempt has led to something. False: it was another link. */
+  /** Records that the attempt has ended. Returns false if `link` is not the current attempt. */
   settled(link: OutgoingLink): boolean {
     if (this.#attempt !== link) return false
     this.#attempt = undefined
     return true
   }
 
-  /** Two nodes that start at the same time must not give up, for one another, what is about to succeed. */
+  /** Whether the attempt is old enough to abandon. Nodes that start together must not abort attempts that are about to succeed. */
   #hangs(attempt: OutgoingLink): boolean {
     const ageMs = this.#context.env.clock.monotonicMs() - attempt.waitsSinceMs
     if (attempt.isConnected) return ageMs >= HANGING_MS_MIN
     return ageMs >= (attempt.isEncrypted ? ENCRYPTING_MS_MIN : PAUSE_MS_MIN)
   }
 
-  /** The reason holds, and may not come again: the other side has connected, and waits. */
+  /** Checks the attempt again later. The peer has already connected and is waiting, so `now` may not be called again. */
   #lookAgain(attempt: OutgoingLink): void {
     this.#looking?.cancel()
     this.#looking = this.#context.env.timers.after(LOST_MS, () => {

@@ -1,4 +1,4 @@
-// Nodes find out by themselves whether they can encrypt; whoever stands between them can't talk them out of it.
+// Tests that nodes negotiate encryption, and that a man in the middle cannot downgrade it.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -29,7 +29,7 @@ for (const mine of POLICIES) {
   for (const others of POLICIES) {
     const both = [mine, others]
     const all = both.includes('required') || !both.includes('accepted')
-    test(`one node has encryption ${mine}, the other ${others}`, async () => {
+    test(`one node has the encryption policy ${mine}, the other ${others}`, async () => {
       const { simulation, one, two, lines } = await meet([mine, others])
       assert.ok(allUp([one, two]))
       const isEncrypted = [one, two].map(({ transport }) => transport.peers()[0]?.encrypted)
@@ -51,11 +51,11 @@ for (const mine of POLICIES) {
   }
 }
 
-test('who keeps two nodes from encrypting keeps them apart, and gets no frame of theirs', async () => {
+test('a proxy that blocks encryption prevents the connection and receives no frames', async () => {
   const simulation = new Simulation(2)
   const { network } = simulation.host('proxy').boot()
   let passed = 0
-  // It takes connections in the clear alone, and passes on what comes.
+  // The proxy accepts only plaintext connections, and forwards their bytes.
   const listening = network.listen({ host: 'proxy', port: RAFT_PORT }, (near) => {
     const early: Uint8Array[] = []
     let far: Connection | undefined
@@ -84,7 +84,7 @@ test('who keeps two nodes from encrypting keeps them apart, and gets no frame of
   assert.match(two.transport.peers()[0]?.lastError ?? '', /something on the network may be interfering/)
 })
 
-test('a node that requires encryption sends no proof of the secret in the clear', async () => {
+test('a node that requires encryption sends no proof of the secret in plaintext', async () => {
   const simulation = new Simulation(4)
   await new SimNode(simulation, 1, [1, 2]).start({ encryption: 'required' })
   const { network } = simulation.host('caller').boot()
@@ -100,7 +100,7 @@ test('a node that requires encryption sends no proof of the secret in the clear'
   assert.equal(answer.message.cause, 'unencrypted')
 })
 
-test('a client connection that begins in the clear is made again where encryption is required', async () => {
+test('a plaintext client connection is redialled with encryption if the peer requires it', async () => {
   const simulation = new Simulation(5)
   const [one, two] = [new SimNode(simulation, 1, [1, 2]), new SimNode(simulation, 2, [1, 2])]
   two.onClient = (_, connection) => connection.start({ onData: () => {}, onClose: () => {} })
@@ -110,7 +110,7 @@ test('a client connection that begins in the clear is made again where encryptio
   await simulation.settle(one.transport.connectClient(asNodeId(2), 1_000))
 })
 
-test('another secret is said to be that', async () => {
+test('a different secret is reported as a secret mismatch', async () => {
   for (const encryption of POLICIES) {
     const simulation = new Simulation(3)
     const [one, two] = [new SimNode(simulation, 1, [1, 2]), new SimNode(simulation, 2, [1, 2])]
@@ -124,7 +124,7 @@ test('another secret is said to be that', async () => {
   }
 })
 
-test('nodes that are far apart do not give up, for one another, the handshakes that are under way', async () => {
+test('distant nodes that dial each other do not abort handshakes in progress', async () => {
   let lost = 0
   for (let seed = 1; seed <= 40; seed++) {
     const simulation = new Simulation(seed)
@@ -136,6 +136,6 @@ test('nodes that are far apart do not give up, for one another, the handshakes t
     assert.ok(allUp(nodes), `seed ${seed}`)
     lost += nodes.reduce((sum, { reasons }) => sum + reasons.length, 0)
   }
-  // Some packets take so long that nobody waits for them.
+  // A few packets are delayed beyond every timeout.
   assert.ok(lost < 5, `${lost} sessions were lost`)
 })

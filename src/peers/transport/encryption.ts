@@ -1,15 +1,17 @@
-// Whether nodes encrypt what they send each other. The key follows from the cluster's secret, so a node without one can't.
+// Negotiates encryption between nodes. The key is derived from the cluster secret, so a node without a secret cannot encrypt.
 //
-// A node that is asked in the clear says in its welcome whether it encrypts, by how its nonce ends. The proof covers the nonce, so nobody
-// on the way can take that back: two nodes that are to encrypt never end up in the clear. To builds that can't encrypt it is a nonce.
-// A node that requires encryption sends no welcome in the clear: it refuses as `unencrypted`, and the dialler tries again, encrypted.
+// On a plaintext connection, the acceptor offers encryption in the last bytes of its welcome nonce. The proof covers the nonce, so
+// the offer cannot be stripped in transit, and two nodes that should encrypt never end up in plaintext. Builds without encryption see
+// an ordinary nonce. A node that requires encryption sends no plaintext welcome: it refuses with `unencrypted`, and the dialler
+// retries with encryption.
 
 import { hmacSha256 } from '../../security/mac.ts'
 import { NONCE_BYTES } from './handshake-messages.ts'
 
 /**
- * accepted: this node connects in the clear, unless the other insists. preferred: it encrypts wherever the other side can.
- * required: it takes nothing that is in the clear.
+ * `accepted`: this node dials in plaintext unless the peer requires encryption.
+ * `preferred`: it encrypts whenever the peer can.
+ * `required`: it refuses plaintext connections.
  */
 export type Encryption = 'accepted' | 'preferred' | 'required'
 
@@ -23,7 +25,7 @@ const KEY_PURPOSE = new TextEncoder().encode('chronik encryption\n')
 const ENDINGS = { able: new TextEncoder().encode('encrypt?'), insists: new TextEncoder().encode('encrypt!') } as const
 const ENDING_BYTES = 8
 
-/** What an acceptor says of itself; undefined: it can't encrypt. */
+/** The encryption support that an acceptor advertises. An acceptor that cannot encrypt makes no offer. */
 export type EncryptionOffer = keyof typeof ENDINGS
 
 export function transportEncryption(
@@ -33,7 +35,7 @@ export function transportEncryption(
   return secret === undefined ? undefined : { policy, key: hmacSha256(secret, [KEY_PURPOSE]) }
 }
 
-/** The nonce of a welcome. */
+/** Returns the welcome nonce with this node's encryption offer embedded. */
 export function offering(nonce: Uint8Array, encryption: TransportEncryption | undefined): Uint8Array {
   if (encryption === undefined) return nonce
   const said = nonce.slice()
@@ -47,7 +49,7 @@ export function offerIn(nonce: Uint8Array): EncryptionOffer | undefined {
   return Buffer.compare(ending, ENDINGS.insists) === 0 ? 'insists' : undefined
 }
 
-/** For the options of a connection. */
+/** Returns the connection options that enable encryption, if it is wanted and possible. */
 export function keyFor(
   encryption: TransportEncryption | undefined,
   encrypts: boolean,
@@ -55,7 +57,7 @@ export function keyFor(
   return encryption !== undefined && encrypts ? { sharedKey: encryption.key } : {}
 }
 
-/** Whether a node that has connected in the clear should encrypt instead. */
+/** Whether a node that has connected in plaintext should redial with encryption. */
 export function shouldEncrypt(
   encryption: TransportEncryption | undefined,
   offer: EncryptionOffer | undefined,

@@ -1,5 +1,5 @@
-// Random faults, seed by seed: what a receiver gets in a session is a gapless beginning of what the sender sent in one,
-// and once the faults are over everybody is connected and stays so.
+// Injects random faults for many seeds. In each session the receiver must get a gapless prefix of what was sent in one session. Once
+// the faults end, all nodes must connect and stay connected.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -13,7 +13,7 @@ const LANES = ['control', 'data'] as const
 
 /** Counts the frames of each session, at both ends. */
 class Ledger {
-  /** `from>to lane`: the sender's session and its next number. */
+  /** The sender's session and next sequence number, keyed by `from>to lane`. */
   readonly #sent = new Map<string, { session: number; next: number }>()
   readonly #expected = new Map<string, { session: number; next: number }>()
   #sessions = 0

@@ -8,12 +8,12 @@ import { FRAME_HEADER_BYTES, putFrameHeader } from './frames.ts'
 const FIRST_SLAB_BYTES = 4 << 10
 const SLAB_BYTES = 256 << 10
 const FREE_SLABS_MAX = 4
-/** The frame header, and the byte that names the frame's kind. */
+/** The size of the frame header plus the kind byte. */
 const HEAD_BYTES = FRAME_HEADER_BYTES + 1
 
 export const ENTRY_BYTES_MAX = SLAB_BYTES / 2
 
-/** The place of one entry. It must be filled completely before anything else is sent. */
+/** The buffer space reserved for one entry. It must be filled completely before anything else is sent. */
 export interface EntrySpace {
   readonly bytes: Uint8Array
   readonly at: number
@@ -63,7 +63,7 @@ export class FrameBuilder implements EntrySpace {
     return frame
   }
 
-  /** Continues in a slab where the entry fits. Call the result once the connection has taken all frames that were sealed so far. */
+  /** Switches to a slab where the entry fits. Call the returned function once the connection has consumed all frames sealed so far. */
   nextSlab(entryBytes: number): () => void {
     assert(this.openBytes === 0, 'a frame is open')
     assert(entryBytes <= ENTRY_BYTES_MAX, 'an entry is too large')

@@ -1,4 +1,4 @@
-// Frames through every cut of the stream; bad lengths and checksums.
+// Tests framing with arbitrary chunk boundaries, invalid lengths and bad checksums.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,14 +8,14 @@ import { FrameReader, frameHeader } from './frames.ts'
 const frameOf = (payload: Uint8Array): Uint8Array => new Uint8Array(Buffer.concat([frameHeader([payload]), payload]))
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 
-test('a frame has exactly these bytes, whatever chunks its payload comes in', () => {
+test('a frame has exactly these bytes, however its payload is chunked', () => {
   const text = new TextEncoder().encode('123456789')
   // The check value of CRC-32C.
   assert.equal(hex(frameHeader([text])), '00000009e3069283')
   assert.equal(hex(frameHeader([text.subarray(0, 2), text.subarray(2)])), '00000009e3069283')
 })
 
-test('payloads come out whole and in order, however the stream is cut', () => {
+test('payloads are returned complete and in order, however the stream is chunked', () => {
   const payload = fc.oneof(
     fc.uint8Array({ maxLength: 40 }),
     fc.nat(5_000).map((size) => new Uint8Array(size).fill(size)),
@@ -36,7 +36,7 @@ test('payloads come out whole and in order, however the stream is cut', () => {
   )
 })
 
-test('a forbidden length is a fault as soon as the header is there; frames before it count', () => {
+test('an oversized length fails as soon as the header is read, and earlier frames are still delivered', () => {
   const reader = new FrameReader({ frameBytesMax: 100 })
   const header = frameHeader([new Uint8Array(101)])
   const got = reader.push(Buffer.concat([frameOf(Uint8Array.of(1)), header]))
@@ -56,7 +56,7 @@ test('every flipped bit of a frame is a fault or leaves it incomplete', () => {
   }
 })
 
-test('arbitrary bytes never throw and never hold more than what is allowed', () => {
+test('arbitrary bytes never throw, and never make the reader buffer more than the limit', () => {
   fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 10 }), (chunks) => {
       const reader = new FrameReader({ frameBytesMax: 256 })
@@ -67,7 +67,7 @@ test('arbitrary bytes never throw and never hold more than what is allowed', () 
   )
 })
 
-test('the rest of a payload may be put into its place, and is checked there', () => {
+test('the rest of a payload can be read directly into its buffer, and is verified there', () => {
   const payload = new Uint8Array(100).map((_, i) => i)
   const frame = frameOf(payload)
   const reader = new FrameReader({ frameBytesMax: 100 })

@@ -1,16 +1,15 @@
-// Frames after the handshake: length u32 | CRC-32C u32 of the payload | payload, big-endian. A frame without payload is a
-// sign of life and means nothing else.
+// Framing after the handshake: length u32 | CRC-32C u32 of the payload | payload, big-endian. An empty frame is a keepalive.
 
 import { crc32c } from '../../base/crc32c.ts'
 import { putBytes } from '../../base/put-bytes.ts'
 
 export const FRAME_HEADER_BYTES = 8
 
-/** What the sender of a frame may say beside its payload. */
+/** Optional hints that a sender passes along with a frame's payload. */
 export interface FrameNotes {
-  /** It is the `payloadCrc`, which need not be computed for each node that gets the same frame. */
+  /** The precomputed `payloadCrc`, so that a frame sent to several nodes is checksummed once. */
   readonly crc?: number
-  /** It is called once the payload's memory may be used again; perhaps never, and not for a frame that was not queued. */
+  /** Called once the payload's memory may be reused. It may never be called, and is not called for a frame that was not queued. */
   readonly onTaken?: (() => void) | undefined
 }
 
@@ -37,13 +36,13 @@ export function putFrameHeader(bytes: Uint8Array, start: number, end: number): v
   writeU32(bytes, start + 4, crc32c(payload))
 }
 
-/** Cuts the bytes of one connection into payloads. The first fault ends it: where the next frame begins is lost. */
+/** Splits one connection's byte stream into payloads. The first fault is final, because the next frame boundary is then unknown. */
 export class FrameReader {
   readonly #frameBytesMax: number
-  /** Of a header that a chunk's end has cut. */
+  /** Collects a header that may span chunks. */
   readonly #header = new Uint8Array(FRAME_HEADER_BYTES)
   #headerFilled = 0
-  /** Of announced size, where a payload goes on after the chunk that it began in. */
+  /** Collects a payload that spans chunks. Allocated with the declared size. */
   #payload: Uint8Array | undefined
   #payloadFilled = 0
   #fault: string | undefined
@@ -56,7 +55,7 @@ export class FrameReader {
     return this.#fault
   }
 
-  /** The rest of a payload that has begun may be put here, if it has `bytesMin` or more. */
+  /** Returns the unfilled rest of the current payload's buffer to read into directly, if it has at least `bytesMin` bytes. */
   lendRoom(bytesMin: number): Uint8Array | undefined {
     const payload = this.#payload
     if (payload === undefined || payload.length - this.#payloadFilled < bytesMin) return undefined
@@ -64,8 +63,8 @@ export class FrameReader {
   }
 
   /**
-   * The payloads that are whole and intact now, those before a fault included. One that lies within the chunk is a view
-   * of it; another is gathered in one buffer, which is allocated after its length was found to be allowed.
+   * Returns the payloads that are now complete and verified, including those before a fault. A payload that lies within the chunk is
+   * a view of it. Any other is copied into one buffer, which is allocated only after its length has been validated.
    */
   push(chunk: Uint8Array): Uint8Array[] {
     const payloads: Uint8Array[] = []
@@ -85,7 +84,7 @@ export class FrameReader {
     return payloads
   }
 
-  /** A header is whole. Returns where to go on in the chunk. */
+  /** Handles a complete header. Returns the position in the chunk at which to continue. */
   #begin(chunk: Uint8Array, at: number, payloads: Uint8Array[]): number {
     const length = readU32(this.#header, 0)
     if (length > this.#frameBytesMax) {
@@ -121,7 +120,7 @@ export class FrameReader {
   }
 }
 
-/** Never a Buffer, whose `slice` does not copy. */
+/** Returns a plain Uint8Array view, never a Buffer, because `Buffer.slice` does not copy. */
 function plainView(bytes: Uint8Array, at: number, length: number): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset + at, length)
 }

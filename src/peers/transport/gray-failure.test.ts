@@ -1,4 +1,4 @@
-// A path of the network that loses everything of one connection, and nothing of the others beside it.
+// Tests a gray failure: the network drops all traffic of one connection, while parallel connections work.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import type { Connection } from '../../env/network.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { allUp, SimNode } from './testing/sim-node.ts'
 
-/** What `dialled[i].lost` connections write goes nowhere, without an error. */
+/** Writes to a connection with `dialled[i].lost` set are silently dropped. */
 function withLosses(env: Env, dialled: { lost: boolean }[]): Env {
   const { network } = env
   return {
@@ -31,7 +31,7 @@ function withLosses(env: Env, dialled: { lost: boolean }[]): Env {
   }
 }
 
-test('a data lane that carries nothing any more is dialled anew', async () => {
+test('a data lane that no longer delivers anything is redialled', async () => {
   const simulation = new Simulation(1)
   const [one, two] = [1, 2].map((id) => new SimNode(simulation, id, [1, 2])) as [SimNode, SimNode]
   const dialled: { lost: boolean }[] = []

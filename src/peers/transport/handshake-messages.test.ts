@@ -1,4 +1,4 @@
-// The bytes of the handshake: each kind of message there and back, and everything that is not one.
+// Tests the handshake codec: every kind of message round-trips, and invalid input is rejected.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -43,7 +43,7 @@ const message: fc.Arbitrary<HandshakeMessage> = fc.oneof(
   }),
 )
 
-/** As `decodeMessage` would find them, with the checksum made right again. */
+/** Recomputes the checksum of modified bytes, so that `decodeMessage` gets past it. */
 function sealed(bytes: Uint8Array): Uint8Array {
   const crcAt = bytes.byteLength - 4
   new DataView(bytes.buffer, bytes.byteOffset).setUint32(crcAt, crc32c(bytes.subarray(0, crcAt)))
@@ -52,7 +52,7 @@ function sealed(bytes: Uint8Array): Uint8Array {
 
 const faultOf = (decoded: Decoded): string => (decoded.kind === 'fault' ? decoded.fault : decoded.kind)
 
-test('messages come back as they were', () => {
+test('messages round-trip', () => {
   fc.assert(
     fc.property(message, (sent) => {
       const bytes = encodeMessage(sent)
@@ -64,7 +64,7 @@ test('messages come back as they were', () => {
   )
 })
 
-test('part of a message is incomplete, more than one is malformed, a flipped bit is found', () => {
+test('a partial message is incomplete, trailing bytes are malformed, and a flipped bit is detected', () => {
   fc.assert(
     fc.property(message, fc.nat(), fc.nat(7), (sent, at, bit) => {
       const bytes = encodeMessage(sent)
@@ -91,17 +91,17 @@ test('a hello has exactly these bytes', () => {
   assert.equal(Buffer.from(bytes.subarray(0, -4)).toString('hex'), head)
 })
 
-test('another protocol is foreign from its first byte on', () => {
+test('another protocol is recognized as foreign from its first byte', () => {
   assert.equal(faultOf(decodeMessage(Buffer.from('GET / HTTP/1.1\r\n'))), 'foreign')
   assert.equal(faultOf(decodeMessage(Buffer.from('X'))), 'foreign')
   assert.equal(faultOf(decodeMessage(Buffer.from('CHRX'))), 'foreign')
   assert.equal(decodeMessage(Buffer.from('CHR')).kind, 'incomplete')
 })
 
-test('another version is refused by its number, but for refusals: they read in every version', () => {
+test('another protocol version is rejected by number, but refusals decode in every version', () => {
   const accepted = encodeMessage({ kind: 'accepted' })
   new DataView(accepted.buffer).setUint16(4, 7)
-  // Only the head is known of a newer version.
+  // Only the header of a newer version can be interpreted.
   assert.deepEqual(decodeMessage(accepted.subarray(0, 10)), {
     kind: 'fault',
     fault: 'version',
@@ -141,7 +141,7 @@ test('lengths and values out of range are malformed', () => {
   assert.equal(changed(21, 0xff), 'malformed', 'not UTF-8')
 })
 
-test('a reason is cut and cleaned for the log', () => {
+test('a reason is truncated and sanitized for the log', () => {
   const decoded = decodeMessage(
     encodeMessage({ kind: 'refused', cause: 'other', reason: `a\nb\u001b${'x'.repeat(500)}` }),
   )
@@ -149,7 +149,7 @@ test('a reason is cut and cleaned for the log', () => {
   assert.match(decoded.message.reason, /^a\?b\?x{251}$/)
 })
 
-test('a cause of a later version reads as another one', () => {
+test('an unknown refusal cause from a later version decodes as other', () => {
   const bytes = encodeMessage({ kind: 'refused', cause: 'other', reason: '' })
   bytes[10] = 200
   const decoded = decodeMessage(sealed(bytes))

@@ -10,16 +10,16 @@ import { crc32c } from '../../base/crc32c.ts'
 import type { Lane, NodeIdentity } from './transport.ts'
 
 /**
- * What a connection is for: frames of a lane, the bytes of a Kafka client, or a membership request (`client-lane.ts`). A build refuses
- * a purpose that it does not know as malformed.
+ * The purpose of a connection: a lane's frames, a Kafka client's bytes, or a membership request (`client-lane.ts`). A build rejects
+ * an unknown purpose as malformed.
  */
 export type Purpose = Lane | 'client' | 'member'
 
 const MAGIC_BYTES = [...'CHRN'].map((letter) => letter.charCodeAt(0))
-/** Of the handshake and of every frame after it: nodes that would misread each other's frames refuse each other. */
+/** The version of the handshake and of all frames after it. Nodes that would misread each other's frames refuse to connect. */
 export const PROTOCOL_VERSION = 2
 export const NONCE_BYTES = 32
-/** Of `directoryId` and `bootId`, in UTF-8. */
+/** The maximum UTF-8 length of `directoryId` and `bootId`. */
 export const ID_BYTES_MAX = 64
 
 const HEADER_BYTES = 10
@@ -31,22 +31,22 @@ export const MESSAGE_BYTES_MAX = HEADER_BYTES + BODY_BYTES_MAX + CRC_BYTES
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
-/** Where every body is written; it is copied before the next one begins. */
+/** A scratch buffer shared by all message bodies. Each body is copied out before the next is written. */
 const bodyRoom = new Uint8Array(BODY_BYTES_MAX)
 const bodyView = new DataView(bodyRoom.buffer)
 
-/** The dialler's first word. */
+/** The dialler's first message. */
 export interface Hello {
   readonly kind: 'hello'
   readonly lane: Purpose
   readonly hasSecret: boolean
   readonly from: NodeIdentity
-  /** The node it means to reach. */
+  /** The node that the dialler wants to reach. */
   readonly to: NodeId
   readonly nonce: Uint8Array
 }
 
-/** The acceptor's answer; `proof` covers the hello and this message. */
+/** The acceptor's response to a hello. `proof` covers the hello and this message. */
 export interface Welcome {
   readonly kind: 'welcome'
   readonly hasSecret: boolean
@@ -61,12 +61,12 @@ export interface Proof {
   readonly proof: Uint8Array
 }
 
-/** From here on the dialler may send frames. */
+/** The acceptor's final message, after which the dialler may send frames. */
 export interface AcceptedMessage {
   readonly kind: 'accepted'
 }
 
-/** Either side's last word. */
+/** Ends the handshake. Either side may send it. */
 export interface Refused {
   readonly kind: 'refused'
   readonly cause: RefusalCause
@@ -80,29 +80,29 @@ const KINDS = { hello: 1, welcome: 2, proof: 3, accepted: 4, refused: 5 } as con
 const LANES = { control: 0, data: 1, client: 2, member: 3 } as const satisfies Record<Purpose, number>
 const PURPOSES = ['control', 'data', 'client', 'member'] as const
 
-/** A cause's number is its place here, for ever; `other` is how an unknown number reads. */
+/** A cause's wire number is its index here, so never reorder the list. An unknown number decodes as `other`. */
 const REFUSAL_CAUSES = [
   'other',
   /** A protocol version that this node does not speak. */
   'version',
-  /** The hello names another node as the one to reach. */
+  /** The hello is addressed to a different node. */
   'wrong-node',
   /** The dialler is not in this node's list of peers. */
   'unknown-node',
-  /** The dialler says it is this very node. */
+  /** The dialler has this node's own id. */
   'own-id',
   /** One side has a cluster secret, the other has none. */
   'secret-one-sided',
-  /** Both have one, not the same. */
+  /** Both sides have a cluster secret, but the secrets differ. */
   'secret-mismatch',
   /** Another process with the dialler's node id is connected. */
   'occupied',
   /** A data lane without its control lane. */
   'control-first',
-  /** A newer connection of the same node and lane stands. */
+  /** A newer connection from the same node exists for this lane. */
   'superseded',
   'malformed',
-  /** It came in the clear, and this node takes nothing that does. */
+  /** The connection is plaintext, and this node requires encryption. */
   'unencrypted',
   /** The two belong to different clusters. */
   'other-cluster',
@@ -156,7 +156,7 @@ function writeBody(body: BodyWriter, message: HandshakeMessage): void {
 export type Decoded =
   | { readonly kind: 'incomplete' }
   | { readonly kind: 'message'; readonly message: HandshakeMessage }
-  /** `foreign`: no node of ours talks like this. */
+  /** `foreign` means that the bytes are not Chronik's protocol. */
   | { readonly kind: 'fault'; readonly fault: 'foreign' | 'version' | 'malformed'; readonly detail: string }
 
 /**
@@ -171,7 +171,7 @@ export function decodeMessage(bytes: Uint8Array): Decoded {
   if (bytes.byteLength < HEADER_BYTES) return { kind: 'incomplete' }
   const version = view.getUint16(4)
   const kind = view.getUint8(6)
-  // A refusal keeps its layout in every version: it is how a newer node says that it can't talk to us.
+  // A refusal has the same layout in every version, so that a newer node can tell us that it is incompatible.
   if (version !== PROTOCOL_VERSION && kind !== KINDS.refused) {
     const age = version > PROTOCOL_VERSION ? 'newer' : 'older'
     const detail = `protocol version ${version} is ${age} than ${PROTOCOL_VERSION}, the version of this node`
@@ -300,7 +300,7 @@ class BodyReader {
     try {
       return decoder.decode(bytes)
     } catch {
-      // Not UTF-8: the message does not read.
+      // Invalid UTF-8 makes the message malformed.
       return undefined
     }
   }
@@ -315,7 +315,7 @@ class BodyReader {
   }
 }
 
-/** Whether a directory id or boot id has a length that the messages carry. */
+/** Whether a directory id or boot id has a length that handshake messages can carry. */
 export function isId(id: string): boolean {
   const { byteLength } = encoder.encode(id)
   return byteLength > 0 && byteLength <= ID_BYTES_MAX

@@ -1,4 +1,4 @@
-// The two sides of the handshake against each other, against replays, and against other settings.
+// Tests the two sides of the handshake against each other, against replays, and with mismatched settings.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -56,7 +56,7 @@ function sent(step: DiallerStep | AcceptorStep): Uint8Array {
   return step.send
 }
 
-/** What each side found, where the acceptor refuses the hello. */
+/** Returns the failure that each side reports when the acceptor refuses the hello. */
 function refusal(setting: Setting): { acceptor: string; dialler: string } {
   const { dialler, acceptor } = pair(setting)
   const atAcceptor = acceptor.receive(dialler.hello)
@@ -100,7 +100,7 @@ test('messages may come byte by byte', () => {
   assert.equal(last(sent(verified), (chunk) => acceptor.receive(chunk)).kind, 'verified')
 })
 
-test('hellos that do not fit are refused, with the same words on both sides', () => {
+test('mismatched hellos are refused, with the same message on both sides', () => {
   const both = (fault: string): object => ({ acceptor: fault, dialler: fault })
   assert.deepEqual(refusal({ acceptor: 3 }), both('wrong-node'))
   assert.deepEqual(refusal({ dialler: 5 }), both('unknown-node'))
@@ -110,7 +110,7 @@ test('hellos that do not fit are refused, with the same words on both sides', ()
   assert.deepEqual(refusal({ secrets: [undefined, 's'] }), both('secret-one-sided'))
 })
 
-test('secrets that differ are found by the dialler, who tells the acceptor', () => {
+test('the dialler detects differing secrets and notifies the acceptor', () => {
   const { dialler, acceptor } = pair({ secrets: ['one', 'two'] })
   const atDialler = dialler.receive(sent(acceptor.receive(dialler.hello)))
   assert.ok(atDialler.kind === 'failed' && atDialler.fault === 'secret-mismatch')
@@ -122,7 +122,7 @@ test('secrets that differ are found by the dialler, who tells the acceptor', () 
 test('an acceptor with another id than expected is refused, though it has the secret', () => {
   const { dialler } = pair()
   const other = new AcceptorHandshake({ self: process(3), isPeer: () => true, secret: secretOf('s'), nonce: nonce(2) })
-  // As a node that does not check would answer.
+  // Respond like a node that does not check the addressed id.
   const hello = new DiallerHandshake({
     self: process(1),
     to: asNodeId(3),
@@ -134,7 +134,7 @@ test('an acceptor with another id than expected is refused, though it has the se
   assert.ok(step.kind === 'failed' && step.fault === 'wrong-node')
 })
 
-test('a recorded handshake is worth nothing the second time, with or without a secret', () => {
+test('a replayed handshake is rejected, with or without a secret', () => {
   for (const secret of ['s', undefined]) {
     const { dialler, acceptor } = pair({ secrets: [secret, secret] })
     const verified = dialler.receive(sent(acceptor.receive(dialler.hello)))
@@ -151,7 +151,7 @@ test('a recorded handshake is worth nothing the second time, with or without a s
   }
 })
 
-test("an acceptor's own proof does not pass for a dialler's", () => {
+test("an acceptor's own proof is not accepted as a dialler's", () => {
   const { dialler, acceptor } = pair()
   const decoded = decodeMessage(sent(acceptor.receive(dialler.hello)))
   assert.ok(decoded.kind === 'message' && decoded.message.kind === 'welcome')
@@ -160,7 +160,7 @@ test("an acceptor's own proof does not pass for a dialler's", () => {
   assert.ok(step.kind === 'failed' && step.fault === 'secret-mismatch')
 })
 
-test('a changed lane or identity does not pass, though every checksum is right', () => {
+test('a modified lane or identity is rejected, even with valid checksums', () => {
   const { dialler, acceptor } = pair()
   const decoded = decodeMessage(dialler.hello)
   assert.ok(decoded.kind === 'message' && decoded.message.kind === 'hello')
@@ -187,7 +187,7 @@ test('messages out of turn, foreign bytes and other versions end the handshake',
   assert.match(told.detail, /version 3 is newer than 2/)
 })
 
-test('a refusal of ours says its cause', () => {
+test('a refusal carries its cause', () => {
   const told = pair().dialler.receive(sent(refuseHandshake('occupied', 'another is here')))
   assert.ok(told.kind === 'failed' && told.fault === 'occupied' && told.claimed === 2)
   assert.equal(told.send, undefined)

@@ -1,15 +1,15 @@
-// The handshake of one connection as two pure state machines, the dialler's and the acceptor's: bytes in, the next step
-// out. Each side proves that it knows the cluster secret by an HMAC-SHA256 over both sides' messages, which hold a fresh
-// nonce of each, so that neither a recorded hello nor a recorded proof is ever worth anything again:
+// The handshake of one connection, as two pure state machines for the dialler and the acceptor: bytes in, next step out. Each side
+// proves that it knows the cluster secret with an HMAC-SHA256 over both sides' messages. These contain a fresh nonce from each side,
+// so neither a hello nor a proof can be replayed:
 //
-//   dialler  → hello    who I am, whom I mean to reach, which lane, my nonce
-//   acceptor → welcome  who I am, my nonce, my proof
-//   dialler  → proof    my proof
+//   dialler  → hello    identity, addressed node, lane, nonce
+//   acceptor → welcome  identity, nonce, proof
+//   dialler  → proof    proof
 //   acceptor → accepted frames may follow
 //
-// Either side may answer `refused` with a reason instead. Without a secret the proofs are made with an empty key: they
-// authenticate nobody then, but a recorded handshake still fails. Frames are not authenticated one by one: against somebody who can change
-// bytes on the wire, connections are encrypted (`encryption.ts`).
+// Either side may instead respond with `refused` and a reason. Without a secret the proofs use an empty key, so they authenticate
+// nobody, but a replay still fails. Individual frames are not authenticated; encryption protects against tampering on the wire
+// (`encryption.ts`).
 
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
@@ -29,29 +29,29 @@ import {
 } from './handshake-messages.ts'
 import type { NodeIdentity } from './transport.ts'
 
-/** Why a handshake failed: what one side refuses, and what comes from no node of ours at all. */
+/** Why a handshake failed: a refusal by either side, or `foreign` for a peer that is not a Chronik node. */
 export type HandshakeFault = RefusalCause | 'foreign'
 
 export interface HandshakeFailure {
   readonly kind: 'failed'
   readonly fault: HandshakeFault
   readonly detail: string
-  /** The node the other side says it is, where it came to that. Not verified. */
+  /** The node id that the other side claims, if the handshake got that far. Not verified. */
   readonly claimed: NodeId | undefined
-  /** The caller's hello was refused, and says that it belongs to a cluster. Not verified. */
+  /** True if the refused hello claims that the caller belongs to a cluster. Not verified. */
   readonly callerHasCluster?: boolean
-  /** The refusal to send before closing; absent where the other side refused, or would not understand. */
+  /** The refusal to send before closing. Absent if the other side refused, or would not understand it. */
   readonly send?: Uint8Array
 }
 
 interface More {
-  /** The message is not whole yet. */
+  /** The message is still incomplete. */
   readonly kind: 'more'
 }
 
 const MORE: More = { kind: 'more' }
 
-/** Puts one message together from chunks. */
+/** Reassembles one message from chunks. */
 class MessageBuffer {
   #bytes = new Uint8Array(0)
 
@@ -93,7 +93,7 @@ function proofOf(
   hello: Hello,
   welcome: Omit<Welcome, 'proof'>,
 ): Uint8Array {
-  // Each encoded message holds its own length, so the parts can't be shifted against one another.
+  // Each encoded message contains its own length, so the concatenation is unambiguous.
   return hmacSha256(secret ?? new Uint8Array(0), [
     new TextEncoder().encode(`chronik ${side}\n`),
     encodeMessage(hello),
@@ -116,7 +116,7 @@ export interface DiallerOptions {
 
 export type DiallerStep =
   | More
-  /** The other side is who it should be; `send` the proof, if it is still wanted. */
+  /** The acceptor is authenticated. `send` is the dialler's proof, to be sent if the connection is still wanted. */
   | {
       readonly kind: 'verified'
       readonly peer: NodeIdentity
@@ -177,7 +177,7 @@ export interface AcceptorOptions {
   readonly self: NodeIdentity
   readonly isPeer: (nodeId: NodeId) => boolean
   readonly secret: Uint8Array | undefined
-  /** The connection is not encrypted although this node requires it: the caller gets no proof. */
+  /** True if the connection is plaintext although this node requires encryption. The dialler then gets no proof. */
   readonly lacksEncryption?: boolean
   readonly nonce: Uint8Array
 }
@@ -185,7 +185,7 @@ export interface AcceptorOptions {
 export type AcceptorStep =
   | More
   | { readonly kind: 'send'; readonly send: Uint8Array }
-  /** The other side is who it says. Answer with `acceptance()`, or with what `refuseHandshake` gives. */
+  /** The dialler is authenticated. Respond with `acceptance()`, or with the result of `refuseHandshake`. */
   | { readonly kind: 'verified'; readonly peer: NodeIdentity; readonly lane: Purpose }
   | HandshakeFailure
 
@@ -215,8 +215,9 @@ export class AcceptorHandshake {
   #greeted(hello: Hello): AcceptorStep {
     const { self, secret } = this.#options
     const { nodeId } = hello.from
-    // Law R6: this node may stand in the place of the caller's member, which only the caller's list of members can show. A caller sends
-    // that list after `wrong-node`, on a membership connection, and only to a node that does not name another cluster.
+    // Law R6: this node may be a duplicate of one of the caller's members, which only the caller's member list can show. A caller
+    // sends that list after `wrong-node`, on a membership connection, and only to a node whose nonce is not marked with another
+    // cluster.
     const isOtherCluster = areOfTwoClusters(this.#options.nonce, hello.nonce)
     if (isOtherCluster && hello.lane !== 'member') {
       return refuseHandshake('wrong-node', `this is node ${self.nodeId} of another cluster`, nodeId)

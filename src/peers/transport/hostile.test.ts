@@ -1,4 +1,4 @@
-// Bytes on the Raft port that no healthy peer sends, to a node that listens and to one that dials.
+// Tests bytes on the Raft port that no healthy peer sends, against both an accepting and a dialling node.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -15,7 +15,7 @@ import type { Lane } from './transport.ts'
 const later = (simulation: Simulation, ms: number): Promise<unknown> =>
   simulation.run({ untilMs: simulation.nowMs + ms })
 
-/** A connection in the test's hand. */
+/** A raw connection that the test controls. */
 class Raw {
   readonly connection: Connection
   received: number[] = []
@@ -46,13 +46,13 @@ class Stage {
     return this.simulation.settle(connecting)
   }
 
-  /** Node 2's own port. */
+  /** Listens on node 2's port. */
   async listen(onConnection: (connection: Connection) => void): Promise<void> {
     const address = { host: 'n2', port: RAFT_PORT }
     await this.simulation.settle(this.#env.network.listen(address, onConnection))
   }
 
-  /** Up to the proof, which is not sent. */
+  /** Runs the handshake up to the proof, which is returned instead of sent. */
   async greet(lane: Lane, boot = 'raw'): Promise<{ raw: Raw; proof: Uint8Array }> {
     const raw = await this.connect()
     const handshake = new DiallerHandshake({
@@ -84,7 +84,7 @@ async function staged(): Promise<Stage> {
   return stage
 }
 
-test('strangers get no answer and are closed, one log line for all of them', async () => {
+test('foreign clients are closed without a response, with one log line for all of them', async () => {
   const stage = await staged()
   for (let i = 0; i < 20; i++) {
     const raw = await stage.connect()
@@ -97,7 +97,7 @@ test('strangers get no answer and are closed, one log line for all of them', asy
   assert.equal(stage.one.transport.counters.handshakesFailed, 20)
 })
 
-test('a newer version is refused by name in both logs', async () => {
+test('a newer protocol version is refused, and both logs name the version', async () => {
   const stage = await staged()
   const raw = await stage.connect()
   const hello = encodeMessage({ kind: 'accepted' })
@@ -109,7 +109,7 @@ test('a newer version is refused by name in both logs', async () => {
   assert.ok(stage.lines.some((line) => line.includes('protocol version 9 is newer than 2')))
 })
 
-test('who says nothing, or stops in the middle, is closed after five seconds', async () => {
+test('a connection that is silent or stalls during the handshake is closed after five seconds', async () => {
   const stage = await staged()
   const silent = await stage.connect()
   const { raw: half } = await stage.greet('control')
@@ -119,7 +119,7 @@ test('who says nothing, or stops in the middle, is closed after five seconds', a
   assert.ok(silent.isClosed && half.isClosed)
 })
 
-test('connections are bounded: the oldest stranger makes room, and a peer still gets in', async () => {
+test('connections are bounded: the oldest unauthenticated one is evicted, so a peer can still connect', async () => {
   const simulation = new Simulation(2)
   const [one, two] = await startCluster(simulation, 2)
   assert.ok(one !== undefined && two !== undefined)
@@ -130,7 +130,7 @@ test('connections are bounded: the oldest stranger makes room, and a peer still 
     flood.push(new Raw(await simulation.settle(flooder.network.connect(address))))
   }
   await later(simulation, 50)
-  // One peer: 1 × 2 lanes × 4 + 16, of which two stand.
+  // The limit for one peer is 1 × 2 lanes × 4 + 16, of which the peer uses two.
   assert.equal(flood.filter((raw) => !raw.isClosed).length, 22)
   assert.ok(flood.slice(0, 78).every((raw) => raw.isClosed))
   assert.deepEqual(one.reasons, [])
@@ -141,7 +141,7 @@ test('connections are bounded: the oldest stranger makes room, and a peer still 
   assert.ok(one.transport.counters.connectionsDropped >= 78)
 })
 
-test('arbitrary bytes, also after a good beginning, never disturb the session of others', async () => {
+test('arbitrary bytes, even after a valid start, never disturb other sessions', async () => {
   const simulation = new Simulation(3)
   const [one, two] = await startCluster(simulation, 2)
   assert.ok(one !== undefined && two !== undefined)
@@ -191,14 +191,14 @@ test('a newer connection of a lane replaces the older; an older handshake that e
   assert.ok(late.raw.isClosed && !second.isClosed)
 })
 
-test('while the peer is not up by our own dial, the newest process counts', async () => {
+test("the newest process wins until this node's own dial has reached the peer", async () => {
   const stage = await staged()
   const old = await stage.dial('control', 'old')
   const next = await stage.dial('control', 'next')
   assert.ok(old.isClosed && !next.isClosed)
 })
 
-test('what our own dial has found counts, also where another process came in meanwhile', async () => {
+test('the process that this node dialled wins, even if another process connected meanwhile', async () => {
   const stage = await staged()
   const welcomed: Connection[] = []
   await stage.listen((connection) => {
@@ -228,7 +228,7 @@ test('what our own dial has found counts, also where another process came in mea
   assert.deepEqual(stage.one.heard, ['up 2 ours'])
 })
 
-test('a connection one way only is ended after some seconds', async () => {
+test('a one-way connection is closed after a few seconds', async () => {
   const stage = await staged()
   const raw = await stage.dial('control')
   await later(stage.simulation, 3_000)
@@ -238,9 +238,9 @@ test('a connection one way only is ended after some seconds', async () => {
   assert.deepEqual(stage.one.heard, [])
 })
 
-/** Stands between node 2 and node 1 on node 2's dials, and changes what passes. */
+/** A proxy on the connections from node 2 to node 1, which can modify their bytes. */
 class Proxy {
-  /** For the bytes towards node 1. */
+  /** Applied to the bytes that flow towards node 1. */
   tamper = (chunk: Uint8Array): Uint8Array => chunk
 
   async open(env: Env): Promise<void> {
@@ -267,7 +267,7 @@ for (const [name, change, reason] of [
   ['a flipped bit', wrongPayload, /checksum of a frame of 2 bytes does not match/],
   ['a length beyond the limit', wrongLength, /frame declares 2130706434 bytes, but at most 1048576/],
 ] as const) {
-  test(`${name} in a frame ends the session; the next one is sound`, async () => {
+  test(`${name} in a frame ends the session, and the next session works`, async () => {
     for (const lane of ['control', 'data'] as const) {
       const simulation = new Simulation(4)
       const proxy = new Proxy()
@@ -293,7 +293,7 @@ for (const [name, change, reason] of [
   })
 }
 
-test('who answers a dial with noise, with a newer version, or not at all, is dialled again', async () => {
+test('a peer that responds with noise, with a newer version or not at all is redialled', async () => {
   const refused = encodeMessage({ kind: 'refused', cause: 'version', reason: 'too old for me' })
   for (const [answer, error] of [
     [Buffer.from('SSH-2.0-OpenSSH_9.9\r\n'), /the other side is not a Chronik node/],

@@ -1,5 +1,4 @@
-// One connection that somebody dialled to this node, from its first byte to its end: where the handshake succeeds, it
-// carries a peer's frames of one lane.
+// The lifecycle of one inbound connection to the Raft port. After a successful handshake, it carries a peer's frames for one lane.
 
 import type { NodeId } from '../../base/brand.ts'
 import type { Timer } from '../../env/env.ts'
@@ -20,7 +19,7 @@ import { HandedConnection } from './client-lane.ts'
 import type { TransportContext } from './transport-context.ts'
 import type { Lane, NodeIdentity } from './transport.ts'
 
-/** Client and membership connections of all nodes together; each of 64 nodes needs a few. */
+/** The limit on client and membership connections from all nodes together. Each of 64 nodes needs a few. */
 const CLIENTS_MAX = 512
 
 export interface LinkRefusal {
@@ -29,24 +28,24 @@ export interface LinkRefusal {
 }
 
 export interface IncomingOwner {
-  /** A refusal: the connection is not taken, and told so. */
+  /** Returns undefined to accept the connection, or a refusal, which is sent to the dialler. */
   admit(link: IncomingLink, identity: NodeIdentity, lane: Lane): LinkRefusal | undefined
-  /** The other side knows that it was admitted. Nothing is read until `release`. */
+  /** Called after the acceptance was sent. The connection is not read until `release`. */
   onAdmitted(link: IncomingLink, identity: NodeIdentity, lane: Lane): void
   onFrame(identity: NodeIdentity, lane: Lane, frame: Uint8Array): void
-  /** It stood and ended. Not called where the owner ended it. */
+  /** Called when an established connection has ended, unless the owner ended it. */
   onLost(link: IncomingLink, lane: Lane, reason: string): void
 }
 
 export interface IncomingLinkOptions {
   readonly context: TransportContext
   readonly connection: Connection
-  /** Grows with each accepted connection. */
+  /** Increases with each accepted connection. */
   readonly sequence: number
-  /** Who takes the connections of this peer. */
+  /** Returns the owner of this peer's connections, or undefined for an unknown node. */
   readonly ownerOf: (nodeId: NodeId) => IncomingOwner | undefined
   readonly onFailed: (failure: HandshakeFailure, remote: string) => void
-  /** Called when the connection is gone, or another's. */
+  /** Called when the connection has closed or has been handed to a client or membership handler. */
   readonly onGone: (link: IncomingLink) => void
 }
 
@@ -63,9 +62,9 @@ export class IncomingLink {
   readonly #handshake: AcceptorHandshake
   readonly #timeout: Timer
   #standing: Standing | undefined
-  /** It carries no frames, and is another's to read. */
+  /** Set for a client or membership connection, whose bytes are forwarded instead of being parsed as frames. */
   #handed: HandedConnection | undefined
-  /** Signs of life and frames alike. */
+  /** Whether any bytes, keepalives included, have arrived since the last `takeHeard`. */
   #heard = false
   #ended = false
 
@@ -106,19 +105,19 @@ export class IncomingLink {
     return this.#options.connection.hasSharedKey === true
   }
 
-  /** Whether bytes came since this was last asked. */
+  /** Returns whether any bytes have arrived since the last call. */
   takeHeard(): boolean {
     const heard = this.#heard
     this.#heard = false
     return heard
   }
 
-  /** Frames are delivered from now on. */
+  /** Starts delivering frames. */
   release(): void {
     if (!this.#ended) this.#options.connection.resume()
   }
 
-  /** Ends without a word to the owner. */
+  /** Closes the connection without notifying the owner. */
   destroy(): void {
     this.#ended = true
     this.#timeout.cancel()
@@ -138,7 +137,7 @@ export class IncomingLink {
       try {
         owner.onFrame(identity, lane, frame)
       } catch (error) {
-        // Of a build that says more than this one knows, or of one with a fault: it ends the session, not this process.
+        // A frame from a newer or faulty build ends the session, not this process.
         if (!(error instanceof ProtocolError)) throw error
         return this.#endAtBadFrame(error.message)
       }
@@ -196,7 +195,7 @@ export class IncomingLink {
     }
     this.#timeout.cancel()
     clients.add(connection)
-    // It makes no room for others, and takes none of theirs.
+    // A handed-over connection neither counts towards the limit on incoming links nor can be evicted.
     onGone(this)
     this.#handed = new HandedConnection(connection)
     connection.write([acceptance()])

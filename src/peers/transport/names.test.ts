@@ -1,4 +1,4 @@
-// Nodes whose names lead elsewhere: nowhere yet, to another node, to another cluster, to where they were before.
+// Tests peers whose host names resolve to nothing, to another node, to another cluster or to a former address.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -29,7 +29,7 @@ const addressOf = (simulation: Simulation, name: string): string => {
 
 const troubleOf = (node: SimNode): string => node.transport.peers()[0]?.trouble ?? ''
 
-/** Within a second of the moment from which the name is right. */
+/** Asserts that all nodes connect within a second of the name becoming correct. */
 async function requireUp(simulation: Simulation, nodes: readonly SimNode[]): Promise<void> {
   await simulation.run({ until: () => allUp(nodes), untilMs: simulation.nowMs + SOON_MS })
   assert.ok(allUp(nodes), `not connected in ${SOON_MS} ms`)
@@ -38,7 +38,7 @@ async function requireUp(simulation: Simulation, nodes: readonly SimNode[]): Pro
 const pass = (simulation: Simulation, ms: number): Promise<unknown> =>
   simulation.run({ untilMs: simulation.nowMs + ms })
 
-test('a name that is not known yet is waited for, and said once', async () => {
+test('a name that does not resolve yet is retried, and logged once', async () => {
   const { simulation, lines } = world(1)
   const [one, two] = [new SimNode(simulation, 1, [1, 2]), new SimNode(simulation, 2, [1, 2])]
   const { network } = simulation
@@ -60,7 +60,7 @@ test('a name that is not known yet is waited for, and said once', async () => {
   assert.equal(troubleOf(one), '')
 })
 
-test('what answers in the place of a node is refused, until the name leads to the right one', async () => {
+test("a wrong node at a peer's address is refused until the name resolves to the right one", async () => {
   const clusters = ['first', 'second'] as const
   for (const [place, told] of [
     ['itself', /node 1 connected to itself at the address of node 2/],
@@ -70,7 +70,7 @@ test('what answers in the place of a node is refused, until the name leads to th
     const { simulation, lines } = world(2)
     const nodes = [1, 2, 3].map((id) => new SimNode(simulation, id, [1, 2, 3]))
     const [one] = nodes
-    // Another release of the same: equal ids, an equal secret.
+    // Another deployment with the same node ids and the same secret.
     const stranger = new SimNode(simulation, 2, [1, 2, 3], 'stranger')
     const [first, second] = clusters
     await stranger.start({ clusterId: () => second })
@@ -92,7 +92,7 @@ test('what answers in the place of a node is refused, until the name leads to th
   }
 })
 
-test('a node that vanished without a word is found at its new address', async () => {
+test('a node that vanished without closing its connections is found at its new address', async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const { simulation } = world(seed)
     const nodes = await startCluster(simulation, 3)

@@ -1,4 +1,4 @@
-// One connection that this node dialled, from the connect to its end: it carries this node's frames of one lane.
+// The lifecycle of one connection that this node dialled. It carries this node's frames for one lane.
 
 import { assert } from '../../base/assert.ts'
 import type { Timer } from '../../env/env.ts'
@@ -19,25 +19,26 @@ const CONNECT_MS_MAX = 1_000
 export const HANDSHAKE_MS_MAX = 5_000
 
 /**
- * An acknowledgement that was refused is not said again while the connection stands, so the control lane refuses none because of a
- * large frame before it: there is room for two of the largest. Whoever sends such frames looks at what is pending.
+ * The limit on pending bytes per lane. A refused acknowledgement is not resent while the connection lasts, so the control lane has
+ * space for two of the largest frames and never refuses one because of a large frame ahead of it. Senders of large frames must check
+ * the pending bytes.
  */
 export const HIGH_MARK_BYTES = { control: 256 << 20, data: 32 << 20 } as const satisfies Record<Lane, number>
 
 /**
- * A refusal of the handshake, or what kept the connection from being made. `unencrypted` also where this side gave it up, since it
- * should be encrypted.
+ * Why a dial failed: a handshake refusal or a connection error. `unencrypted` also means that this side abandoned the connection in
+ * order to encrypt.
  */
 export type DialFault = HandshakeFault | ReachFault | 'unwanted'
 
 export interface OutgoingOwner {
-  /** Whether a connection is encrypted from its start. */
+  /** Whether new connections are dialled with encryption. */
   readonly encrypts: boolean
-  /** The other side proved who it is. A text: why the connection is not wanted. */
+  /** Called when the peer has authenticated. Returns a reason if the connection is not wanted. */
   onVerified(link: OutgoingLink, identity: NodeIdentity): string | undefined
-  /** Frames may be sent from now on. */
+  /** Called when the connection is established and frames may be sent. */
   onStanding(link: OutgoingLink, identity: NodeIdentity): void
-  /** Called once, unless the owner ended it. */
+  /** Called once when the link ends, unless the owner ended it. */
   onEnded(link: OutgoingLink, fault: DialFault, reason: string): void
   onRoom(link: OutgoingLink): void
 }
@@ -58,7 +59,7 @@ export class OutgoingLink {
   #handshake: DiallerHandshake | undefined
   #timeout: Timer | undefined
   #identity: NodeIdentity | undefined
-  /** While it stands. */
+  /** Set once the connection is established. */
   #queue: SendQueue | undefined
   #ended = false
 
@@ -75,7 +76,7 @@ export class OutgoingLink {
       (error: unknown) => {
         if (!(error instanceof NetError)) throw error
         const { code, message } = error
-        // A node that does not insist has heard before that the other side can.
+        // A node that does not require encryption only tries it after the peer has offered it.
         const why = context.encryption?.policy === 'required' ? TOO_OLD : HINDERED
         if (code === OTHER_KEY) this.#end('secret-mismatch', 'the cluster secrets differ')
         else if (code === NO_ENCRYPTION) this.#end('network', `${message}; ${why}`)
@@ -84,12 +85,12 @@ export class OutgoingLink {
     )
   }
 
-  /** Somebody took the connection; the handshake may be under way. */
+  /** True once the socket is connected. The handshake may still be in progress. */
   get isConnected(): boolean {
     return this.#connection !== undefined
   }
 
-  /** Monotonic: since when the other side has to take the connection, and from then on to do its part of the handshake. */
+  /** The monotonic time at which the current wait began: first for the connect, then for the peer's part of the handshake. */
   get waitsSinceMs(): number {
     return this.#waitsSinceMs
   }
@@ -102,13 +103,13 @@ export class OutgoingLink {
     return this.#queue
   }
 
-  /** False: over the high mark. */
+  /** Returns false if the queue is above its high mark. */
   send(frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
     assert(this.#queue !== undefined, 'frames follow the handshake')
     return this.#queue.push(frame, notes)
   }
 
-  /** Where nothing was sent since it was last called, sends a sign of life. */
+  /** Sends a keepalive if nothing was sent since the last call. */
   keepAlive(): void {
     if (this.#queue?.takeIdle() === true) {
       this.#queue.push([])
@@ -116,7 +117,7 @@ export class OutgoingLink {
     }
   }
 
-  /** Ends without a word to the owner; what is queued is dropped. */
+  /** Closes the connection without notifying the owner, and drops queued frames. */
   destroy(): void {
     this.#ended = true
     this.#timeout?.cancel()
@@ -125,8 +126,8 @@ export class OutgoingLink {
   }
 
   /**
-   * Sends what is queued, and the control lane then ends. The other lane is left to the peer, who ends the session when
-   * it has read the control lane to its end; one that ended before could take the last votes with it.
+   * Sends the queued frames, and closes the connection if it is the control lane. The data lane is left for the peer to close once it
+   * has read the control lane to its end. Closing it earlier would end the session and could lose the last votes.
    */
   finish(): void {
     if (this.#queue === undefined) return this.destroy()

@@ -1,9 +1,8 @@
-// One peer and the connections with it. All that stand at a time belong to one process of the peer, together they are a
-// session: each side's control lane, then each side's data lane. A session has a single end: when one connection is
-// lost, all are ended and dialled anew, so that within a session frames of a lane arrive without gaps and both sides
-// agree, within one round trip, on when it was over.
+// The connections with one peer. All established connections belong to one process of the peer and together form a session: each
+// side's control lane, then each side's data lane. If one connection is lost, all are closed and redialled. So a lane's frames have
+// no gaps within a session, and both sides agree within one round trip that it has ended.
 //
-// Which process is the peer's, where two claim its id, is what this node's own dial finds at the configured address.
+// If two processes claim the peer's id, the one that this node's own dial reaches at the configured address wins.
 
 import type { LogFields } from '../../env/env.ts'
 import type { Lane, NodeIdentity, PeerAddress, PeerState } from './transport.ts'
@@ -16,9 +15,9 @@ import { hostPort } from '../../base/hosts.ts'
 import { unreachedText } from './unreached.ts'
 import type { TransportContext } from './transport-context.ts'
 
-/** A session that lasted so long was a good one: the next dial need not hesitate. */
+/** A session that lasted this long resets the reconnect backoff. */
 const GOOD_SESSION_MS = 1_000
-/** What comes and goes while nodes start and stop. */
+/** Transient faults that are expected while nodes start and stop. */
 const RETRIABLE: ReadonlySet<DialFault> = new Set([
   'unknown-name',
   'no-name-server',
@@ -29,21 +28,21 @@ const RETRIABLE: ReadonlySet<DialFault> = new Set([
   'superseded',
 ])
 const OTHER_IDENTITY: ReadonlySet<DialFault> = new Set(['unknown-node', 'wrong-node'])
-/** From then on it is worth saying why a node is not reached. */
+/** How long a peer may be unreachable before the reason is logged. */
 const MISSED_MS = 10_000
-/** Ticks without a byte from an up peer, or without getting up, after which a session is over. */
+/** A session ends after this many ticks without a byte from a peer that is up, or without the peer coming up. */
 const QUIET_TICKS_MAX = 4
-/** The same for the data lane alone. A crowded path may lose several packets in a row, which is no reason to end a session. */
+/** The same limit for the data lane alone. It is higher, because a congested path may lose several packets in a row. */
 const QUIET_DATA_TICKS_MAX = 10
 
 interface Session {
   readonly identity: NodeIdentity
   readonly outgoing: Map<Lane, OutgoingLink>
   readonly incoming: Map<Lane, IncomingLink>
-  /** Monotonic; undefined before. */
+  /** The monotonic time at which the peer came up, or undefined if it has not yet. */
   upSinceMs: number | undefined
   quietTicks: number
-  /** Of the peer's data lane, while that stands. */
+  /** Consecutive ticks without a byte on the peer's established data lane. */
   quietDataTicks: number
 }
 
@@ -53,14 +52,14 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
   readonly #diallers: { readonly [K in Lane]: Dialler }
   #session: Session | undefined
   #lastError: string | undefined
-  /** Why the last attempt to reach it failed, in words for people. */
+  /** A human-readable reason why the last dial failed. */
   #trouble: string | undefined
   #mismatch: PeerState['mismatch']
-  /** Until it is up. */
+  /** Whether the unresolved host name has been logged. Reset when the peer comes up. */
   #saidUnknown = false
-  /** Since when it is not connected, monotonic; undefined: that was said. */
+  /** The monotonic time since which the peer has been unreachable. Undefined once that has been logged. */
   #missedSinceMs: number | undefined
-  /** A frame was refused because the data lane did not stand yet. */
+  /** True if a frame was refused because the data lane was not established yet. */
   #wantsData = false
   #closed = false
   #encrypts: boolean
@@ -89,8 +88,8 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
   }
 
   /**
-   * Each session, and each attempt after one that failed, begins in the clear and finds out whether both sides encrypt: the peer may have
-   * come back as another build. Where they do, nothing else is said in the clear.
+   * Whether the next dial is encrypted. Unless encryption is required, each session and each retry starts in plaintext and negotiates
+   * again, because the peer may have restarted as another build. If both sides encrypt, nothing else is sent in plaintext.
    */
   get encrypts(): boolean {
     return this.#encrypts
@@ -105,7 +104,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     return [...outgoing.values(), ...incoming.values()].every((link) => link.isEncrypted)
   }
 
-  /** Of the process that is up. */
+  /** The identity of the peer's process, or undefined while it is down. */
   get identity(): NodeIdentity | undefined {
     const session = this.#session
     return session?.upSinceMs === undefined ? undefined : session.identity
@@ -116,7 +115,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     this.#diallers.control.now()
   }
 
-  /** False: not up, the lane does not stand yet, or it is over its high mark. */
+  /** Returns false if the peer is down, or the lane is not established yet or is above its high mark. */
   send(lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
     if (this.identity === undefined) return false
     const link = this.#session?.outgoing.get(lane)
@@ -133,7 +132,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     return this.#session?.outgoing.get(lane)?.pendingBytes ?? 0
   }
 
-  /** Once per interval. Counted in ticks, so that a process which itself stood still does not blame its peers. */
+  /** Called once per interval. Silence is counted in ticks, so that a pause of this process is not blamed on the peer. */
   tick(): void {
     const session = this.#session
     if (session === undefined) return
@@ -141,7 +140,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     const isUp = session.upSinceMs !== undefined
     const isHeard = session.incoming.get('control')?.takeHeard() === true
     session.quietTicks = isUp && isHeard ? 0 : session.quietTicks + 1
-    // A network may lose all of one connection and nothing of the others; TCP itself takes a quarter of an hour to give up.
+    // A network may drop all packets of just one connection, and TCP takes about 15 minutes to give up.
     const isDataQuiet = isUp && session.incoming.get('data')?.takeHeard() === false
     session.quietDataTicks = isDataQuiet ? session.quietDataTicks + 1 : 0
     if (session.quietTicks > QUIET_TICKS_MAX) {
@@ -151,7 +150,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     }
   }
 
-  /** What is queued is still sent; nobody is told of anything any more. */
+  /** Shuts down gracefully: queued frames are still sent, but no more handlers are called. */
   finish(): void {
     this.#closed = true
     for (const dialler of Object.values(this.#diallers)) dialler.stop()
@@ -159,14 +158,14 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     this.#session = undefined
   }
 
-  /** Ends the session permanently. The handlers hear that the peer is down. */
+  /** Ends the session permanently, and notifies the handlers that the peer is down. */
   remove(reason: string): void {
     this.#closed = true
     if (this.#session !== undefined) this.#endSession(this.#session, reason)
     for (const dialler of Object.values(this.#diallers)) dialler.stop()
   }
 
-  // What this node dialled.
+  // Outgoing connections.
 
   onVerified(link: OutgoingLink, identity: NodeIdentity): string | undefined {
     const session = this.#session
@@ -182,7 +181,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
   onStanding(link: OutgoingLink, identity: NodeIdentity): void {
     const { lane } = link
     this.#diallers[lane].settled(link)
-    // Since it was verified, another process may have come in, or this one have been found to be over.
+    // Check again, because the session may have ended or changed to another process since the link was verified.
     const unwanted = this.onVerified(link, identity)
     if (this.#closed || unwanted !== undefined) return link.destroy()
     this.#session ??= newSession(identity)
@@ -222,7 +221,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     this.#context.handlers.onDrain(this.#address.nodeId, link.lane)
   }
 
-  // What dialled this node.
+  // Incoming connections.
 
   admit(link: IncomingLink, identity: NodeIdentity, lane: Lane): LinkRefusal | undefined {
     const before = this.#session
@@ -238,7 +237,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     if (old !== undefined && old.sequence > link.sequence) {
       return { cause: 'superseded', reason: 'superseded by a newer connection' }
     }
-    // The other side dials again only after it has ended its session; that the old connection ended is still to be heard.
+    // The peer redials only after ending its session, so the old connection is dead even though its close has not arrived yet.
     if (old !== undefined && this.#session !== undefined) {
       this.#endSession(this.#session, 'lost: replaced by a newer connection')
     }
@@ -253,7 +252,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     this.#session ??= newSession(identity)
     const session = this.#session
     session.incoming.set(lane, link)
-    // It is evidently there, and so it can be reached.
+    // The peer is evidently reachable, so dial back at once.
     if (!session.outgoing.has('control')) this.#diallers.control.now()
     if (session.upSinceMs === undefined) this.#rise(session)
     else link.release()
@@ -268,7 +267,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     if (session?.incoming.get(lane) === link) this.#endSession(session, `lost: ${reason}`)
   }
 
-  /** Up, once both control lanes stand. */
+  /** Marks the peer as up if both control connections are established. */
   #rise(session: Session): void {
     if (!session.outgoing.has('control') || !session.incoming.has('control')) return
     const { clock, log } = this.#context.env
@@ -284,7 +283,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     for (const link of session.incoming.values()) link.release()
   }
 
-  /** Ends all of it and dials anew. The caller must look again at what is there: the handler may have closed everything. */
+  /** Closes all connections and redials. The caller must recheck its state afterwards, because the handler may have closed everything. */
   #endSession(session: Session, reason: string): void {
     const { env, handlers } = this.#context
     const { identity, upSinceMs } = session
@@ -327,7 +326,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     this.#miss(fields)
   }
 
-  /** Once each time that it is gone. */
+  /** Logs that the peer is unreachable, once per outage. */
   #miss(fields: LogFields): void {
     const { clock, log } = this.#context.env
     if (this.#missedSinceMs === undefined) return

@@ -1,4 +1,4 @@
-// Names over real sockets: a node that comes back with another address, while another one has its old one.
+// Tests host names over real sockets: a node returns at a new address while another node has its old one.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -12,7 +12,7 @@ import { Transport } from './transport.ts'
 const SECRET = new TextEncoder().encode('of the nodes of this test')
 const nameOf = (nodeId: number): string => `n${nodeId}.nodes.example`
 
-test('a node is found at its new address, and not taken for the one at its old one', async (t) => {
+test('a node is found at its new address, and not confused with the node at its old one', async (t) => {
   const port = await freePorts(1)
   const addresses = new Map<string, string>()
   const names = new HostNames((host, _options, done) => {
@@ -54,7 +54,7 @@ test('a node is found at its new address, and not taken for the one at its old o
   await until(() => bootOf(2) === 'b2')
   await two.close()
   await until(() => bootOf(2) === undefined)
-  // The name server has not heard of it yet.
+  // DNS has not been updated yet.
   await start(3, '127.0.0.2')
   addresses.set(nameOf(3), '127.0.0.2')
   await until(() => bootOf(3) === 'b3')

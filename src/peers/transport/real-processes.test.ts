@@ -1,5 +1,4 @@
-// Transports over the real network, between real processes: this one and a child, which runs this same file and sends
-// back every frame it gets.
+// Tests the transport over the real network, between this process and a child that runs the same file and echoes every frame.
 
 import assert from 'node:assert/strict'
 import { spawn, type ChildProcess } from 'node:child_process'
@@ -76,7 +75,7 @@ class Parent {
     })
   }
 
-  /** The child's process id, once it listens. */
+  /** Starts the child, and resolves with its process id once it is listening. */
   async spawnChild(): Promise<number> {
     const ports = [this.childPort, this.port].map(String)
     const args = [import.meta.filename, 'echo', ...ports, this.encryption]
@@ -106,7 +105,7 @@ class Parent {
     }
   }
 
-  /** When the event came, as a place in the list of events. */
+  /** Waits for a matching event, and returns its position in the list of events. */
   async event(at: number, what: RegExp): Promise<number> {
     await this.until(() => this.events.length > at)
     const event = this.events[at]
@@ -114,7 +113,7 @@ class Parent {
     return event?.atMs ?? 0
   }
 
-  /** Sends, and waits where it must. */
+  /** Sends the frame, waiting out any backpressure. */
   async send(lane: Lane, frame: Uint8Array): Promise<void> {
     await this.until(() => this.transport.send(CHILD, lane, [frame]))
   }
@@ -133,7 +132,7 @@ async function withParent(encryption: Policy, body: (parent: Parent) => Promise<
 
 function tests(encryption: Policy): void {
   const title = `real processes, encryption ${encryption}`
-  test(`${title}: frames of all sizes there and back, both lanes at once`, () =>
+  test(`${title}: frames of all sizes are echoed on both lanes at once`, () =>
     withParent(encryption, async (parent) => {
       await parent.spawnChild()
       await parent.event(0, /up/)

@@ -1,4 +1,4 @@
-// What is handed to a connection when, and what is refused.
+// Tests when frames are written to a connection, and when they are refused.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import { SendQueue } from './send-queue.ts'
 
 const MARK = 4 << 20
 
-/** A connection that keeps what it is given until the test takes it. */
+/** A connection that buffers writes until the test consumes them. */
 class FakeConnection implements Connection {
   readonly remote = { host: 'far', port: 1 }
   readonly local = { host: 'near', port: 2 }
@@ -68,7 +68,7 @@ test('the frames of one turn leave in one write, uncopied', async () => {
   )
 })
 
-test('past the high mark nothing is taken, until half of it has left', async () => {
+test('frames are refused above the high mark, until the queue has drained to half of it', async () => {
   const { simulation, connection, queue, drains } = setUp()
   const frame = [new Uint8Array(100_000)]
   let taken = 0
@@ -90,7 +90,7 @@ test('past the high mark nothing is taken, until half of it has left', async () 
   assert.equal(queue.push(frame), true)
 })
 
-test('what is queued at the end leaves with finish and is dropped with end', async () => {
+test('finish sends the queued frames, and end drops them', async () => {
   const finished = setUp()
   finished.queue.push([Uint8Array.of(1)])
   finished.queue.finish()
@@ -104,7 +104,7 @@ test('what is queued at the end leaves with finish and is dropped with end', asy
   assert.equal(ended.queue.pendingBytes, 0)
 })
 
-test('the sender of a frame is told once the connection has taken its last byte', async () => {
+test("a frame's sender is notified once the connection has consumed its last byte", async () => {
   const { simulation, connection, queue } = setUp()
   const told: string[] = []
   const large = new Uint8Array(1 << 20)
@@ -226,7 +226,7 @@ test('a refused sender resumes just below half the high mark, unless the queue h
   }
 })
 
-test('an entry counts as activity until that is next asked for', () => {
+test('an entry counts as activity until the next idle check', () => {
   const { queue } = setUp()
   addEntry(queue, 1, 1)
   assert.deepEqual([queue.takeIdle(), queue.takeIdle()], [false, true])

@@ -1,5 +1,5 @@
-// The frames that wait to leave on one connection. Those of one event-loop turn are handed over together; what the
-// connection does not want yet stays here, so that its own buffer remains small and what is pending can be told.
+// The outgoing frame queue of one connection. The frames of one event loop turn are written together. Under backpressure they stay
+// here, so that the connection's own buffer remains small and the pending bytes can be measured.
 
 import { assert } from '../../base/assert.ts'
 import type { Timer, Timers } from '../../env/env.ts'
@@ -7,15 +7,15 @@ import type { Connection } from '../../env/network.ts'
 import { type EntrySpace, FrameBuilder } from './frame-builder.ts'
 import { FRAME_HEADER_BYTES, frameHeader, type FrameNotes } from './frames.ts'
 
-/** At most about this much is handed over at once; a connection's high mark is as large. */
+/** The approximate limit of one write. It equals a connection's high mark. */
 const HAND_OVER_BYTES = 1 << 20
 
 export interface SendQueueOptions {
   readonly connection: Connection
   readonly timers: Timers
-  /** Past this many pending bytes a frame is not taken. */
+  /** Frames are refused while more than this many bytes are pending. */
   readonly highMarkBytes: number
-  /** After a frame was not taken: less than half of that is pending again. */
+  /** Called after a frame was refused, once the pending bytes have dropped below half the high mark. */
   readonly onDrain: () => void
 }
 
@@ -23,20 +23,20 @@ export type EntryQueue = Pick<SendQueue, 'addEntry' | 'flush'>
 
 export class SendQueue {
   readonly #options: SendQueueOptions
-  /** Its open frame comes after `#chunks`. */
+  /** The builder's open frame is ordered after `#chunks`. */
   readonly #builder = new FrameBuilder()
   #chunks: Uint8Array[] = []
   #bytes = 0
-  /** So many bytes were handed over in all. */
+  /** The total number of bytes written to the connection. */
   #handedBytes = 0
-  /** Each is told once the connection has taken that many bytes in all. */
+  /** Each callback runs once the connection has consumed that total number of bytes. */
   #awaiting: { readonly bytes: number; readonly onTaken: () => void }[] = []
   #flush: Timer | undefined
-  /** The connection said no; its onDrain comes. */
+  /** True while the connection applies backpressure, until its `onDrain`. */
   #blocked = false
   #refused = false
   #ended = false
-  /** Frames were taken since the last `takeIdle`. */
+  /** True if a frame was queued since the last `takeIdle`. */
   #active = false
 
   constructor(options: SendQueueOptions) {
@@ -48,7 +48,7 @@ export class SendQueue {
     return this.#bytes + this.#builder.openBytes + this.#options.connection.pendingBytes
   }
 
-  /** False: past the high mark, nothing was queued. The chunks must not change until `onTaken` is called. */
+  /** Queues a frame, or returns false if the queue is above its high mark. The chunks must not change until `onTaken` is called. */
   push(payload: readonly Uint8Array[], notes?: FrameNotes): boolean {
     if (!this.#admit()) return false
     this.#seal()
@@ -64,8 +64,9 @@ export class SendQueue {
   }
 
   /**
-   * Adds an entry of at most `ENTRY_BYTES_MAX` to a frame whose payload is the byte `kind` followed by entries. The frame ends with the
-   * turn, or before the next `push`, so the lane keeps its order. Undefined: past the high mark.
+   * Reserves an entry of at most `ENTRY_BYTES_MAX` in a frame whose payload is the byte `kind` followed by entries. The frame is
+   * sealed at the end of the event loop turn or before the next `push`, so the lane keeps its order. Returns undefined above the high
+   * mark.
    */
   addEntry(kind: number, bytes: number): EntrySpace | undefined {
     const builder = this.#builder
@@ -78,7 +79,7 @@ export class SendQueue {
     return builder
   }
 
-  /** Whether another frame may be queued. If so, it leaves at the end of this turn. */
+  /** Returns whether another frame may be queued, and if so schedules a flush for the end of this event loop turn. */
   #admit(): boolean {
     if (this.#ended) return false
     if (this.pendingBytes > this.#options.highMarkBytes) {
@@ -102,19 +103,19 @@ export class SendQueue {
     this.#bytes += frame.length
   }
 
-  /** Calls back after the connection has taken all frames so far. */
+  /** Calls back once the connection has consumed all frames queued so far. */
   #onceTaken(onTaken: () => void): void {
     this.#awaiting.push({ bytes: this.#handedBytes + this.#bytes, onTaken })
   }
 
-  /** Whether nothing was sent since this was last asked. */
+  /** Returns true if nothing was queued since the last call. */
   takeIdle(): boolean {
     const idle = !this.#active
     this.#active = false
     return idle
   }
 
-  /** Hands over what the connection takes. */
+  /** Writes queued frames until the connection applies backpressure. */
   flush(): void {
     this.#flush?.cancel()
     this.#flush = undefined
@@ -126,13 +127,13 @@ export class SendQueue {
     this.#options.onDrain()
   }
 
-  /** The connection's onDrain. */
+  /** Must be called from the connection's `onDrain`. */
   drained(): void {
     this.#blocked = false
     this.flush()
   }
 
-  /** Everything goes to the connection now, whatever its mark; nothing more is taken. */
+  /** Writes all queued frames regardless of backpressure, and refuses further ones. */
   finish(): void {
     if (this.#ended) return
     this.#seal()
@@ -140,7 +141,7 @@ export class SendQueue {
     this.end()
   }
 
-  /** What waits is dropped; nothing more is taken. */
+  /** Drops all queued frames, and refuses further ones. */
   end(): void {
     this.#ended = true
     this.#seal()
@@ -173,7 +174,7 @@ export class SendQueue {
     if (!this.#options.connection.write(chunks, this.#whenTaken())) this.#blocked = true
   }
 
-  /** Returns what tells the senders of the frames that are now handed over whole. */
+  /** Returns a callback that notifies the senders of the frames that have now been written completely. */
   #whenTaken(): (() => void) | undefined {
     if (this.#awaiting.length === 0) return undefined
     const count = this.#awaiting.findLastIndex(({ bytes }) => bytes <= this.#handedBytes) + 1

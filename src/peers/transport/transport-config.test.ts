@@ -32,7 +32,7 @@ function complaint(changes: Partial<TransportOptions>): string {
   }
 }
 
-test('loopback addresses are known by all their names', () => {
+test('all spellings of a loopback address are recognized', () => {
   for (const host of ['127.0.0.1', '127.9.8.7', 'localhost', '::1', '::ffff:127.0.0.1', 'LOCALHOST'])
     assert.equal(isLoopback(host), true, host)
   for (const host of ['0.0.0.0', '::', '10.0.0.1', '127.example.org', 'localhost.example.org', ''])

@@ -1,17 +1,17 @@
-// What a node must know before its Raft port opens, checked in one place.
+// Validates the transport's configuration before the Raft port opens.
 
 import { hostPort, isLoopback } from '../../base/hosts.ts'
 import { isId } from './handshake-messages.ts'
 import type { TransportOptions } from './transport.ts'
 
-/** The settings can't work; the message says which, for whoever wrote them. */
+/** The transport's configuration is invalid. The message tells the operator what is wrong. */
 export class TransportConfigError extends Error {
   override readonly name = 'TransportConfigError'
 }
 
 /**
- * Throws TransportConfigError. Without a cluster secret whoever reaches the port could take part in the cluster, so that
- * every address must then be one of this machine's own.
+ * Throws TransportConfigError. Without a cluster secret, anyone who can reach the port could join the cluster, so every address must
+ * then be a loopback address.
  */
 export function checkConfig(options: TransportOptions): void {
   const { self, listen, peers, secret } = options

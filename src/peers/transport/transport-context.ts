@@ -1,4 +1,4 @@
-// What the parts of one transport share.
+// The state that the parts of one transport share.
 
 import type { Connection } from '../../env/network.ts'
 import type { QuietLog } from '../../env/quiet-log.ts'
@@ -13,12 +13,12 @@ export interface TransportContext {
   readonly frameBytesMax: number
   readonly handlers: TransportHandlers
   readonly quietLog: QuietLog
-  /** For one handshake. */
+  /** Returns a fresh nonce for one handshake. */
   nonce(): Uint8Array
   readonly counters: { -readonly [K in keyof TransportCounters]: TransportCounters[K] }
-  /** Connections by which other nodes are clients of this one. */
+  /** The client and membership connections that other nodes have opened to this one. */
   readonly clients: Set<Connection>
-  /** Every connection is told here from its start to its `onClose`. */
+  /** Every connection is registered here when it starts, and unregistered with `gone` when it closes. */
   opened(connection: Connection): void
   gone(connection: Connection): void
 }

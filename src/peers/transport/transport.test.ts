@@ -1,4 +1,4 @@
-// Whole transports over the simulated network: sessions, order, and every way in which they end.
+// Tests complete transports over the simulated network: sessions, frame order, and every way in which a session ends.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -11,7 +11,7 @@ import { Transport } from './transport.ts'
 const later = (simulation: Simulation, ms: number): Promise<unknown> =>
   simulation.run({ untilMs: simulation.nowMs + ms })
 
-/** Runs until it holds, and says how many milliseconds that took. */
+/** Runs the simulation until the condition holds, and returns the elapsed milliseconds. */
 async function until(simulation: Simulation, holds: () => boolean, withinMs = 30_000): Promise<number> {
   const sinceMs = simulation.nowMs
   await simulation.run({ until: holds, untilMs: sinceMs + withinMs })
@@ -60,7 +60,7 @@ test('three nodes find each other; every frame arrives, in order, on its lane', 
   }
 })
 
-test('a killed peer is down at once, whether its kernel sends an end or a reset', async () => {
+test('a killed peer is down at once, whether its kernel sends a FIN or an RST', async () => {
   const reasons = new Set<string>()
   for (let seed = 0; seed < 12; seed++) {
     const { simulation, one, two } = await pair(seed)
@@ -92,7 +92,7 @@ test('a restarted peer is connected in less than 100 ms, under its new boot id',
   }
 })
 
-test('a peer that lost its power and came back is told from the one before', async () => {
+test('a peer that restarts after a power failure is distinguished from its previous process', async () => {
   for (let seed = 0; seed < 10; seed++) {
     const { simulation, one, two } = await pair(seed)
     two.host.powerCut()
@@ -115,7 +115,7 @@ test('a peer without power is silent, then down', async () => {
   assert.deepEqual(one.reasons, ['silent'])
 })
 
-test('a peer that was away for long is back as soon as it starts, though connects to it were hanging', async () => {
+test('a peer that was down for long reconnects as soon as it starts, even if dials to it were hanging', async () => {
   for (let seed = 0; seed < 10; seed++) {
     const { simulation, one, two } = await pair(seed)
     two.host.powerCut()
@@ -127,7 +127,7 @@ test('a peer that was away for long is back as soon as it starts, though connect
   }
 })
 
-test('sessions that lasted are dialled again after a short pause, those that did not after longer ones', async () => {
+test('a long session resets the reconnect backoff, and short sessions increase it', async () => {
   const { simulation, one, two } = await pair(4)
   const tookMs: number[] = []
   for (const lastedMs of [1_500, 1_500, 1_500, 1_500, 1_500, 1_500, 1_500, 1, 1, 1, 1, 1, 1, 1]) {
@@ -166,7 +166,7 @@ test('resets in the middle of frames: sessions end on both sides, frames are a p
   }
 })
 
-test('a partition, also of one direction, holds frames back for a while and then ends the session', async () => {
+test('a network partition, even a one-way one, first delays frames and then ends the session', async () => {
   for (const [from, to] of [
     ['n1', 'n2'],
     ['n2', 'n1'],
@@ -214,7 +214,7 @@ test('catch-up on a slow link does not delay the control lane', async () => {
   assert.ok(two.heads('data').length < 10)
 })
 
-test('past the high mark send refuses, and tells when half of it has left', async () => {
+test('send refuses frames above the high mark, and onDrain fires at half of it', async () => {
   const { simulation, one, two } = await pair(8)
   simulation.network.block('n1', 'n2')
   const frame = [new Uint8Array(1 << 20)]
@@ -232,7 +232,7 @@ test('past the high mark send refuses, and tells when half of it has left', asyn
   assert.equal(one.heard.filter((line) => line.startsWith('room')).length, 1)
 })
 
-test('a data lane that does not stand yet says when it does', async () => {
+test('onDrain fires when a data lane that refused a frame is established', async () => {
   const simulation = new Simulation(9)
   const [one, two] = [new SimNode(simulation, 1, [1, 2]), new SimNode(simulation, 2, [1, 2])]
   await one.start()
@@ -261,7 +261,7 @@ test('two processes with one node id: the one at its address stays, the other is
   assert.match(stolen.peers()[0]?.lastError ?? '', /another process of node 2 is connected/)
   assert.deepEqual(one.heard, ['up 2 b2.1'])
   assert.ok(two.isUp(1))
-  // It takes its place when the first is gone only where it has the address.
+  // After the first process is gone, the second replaces it only if it has the configured address.
   two.host.kill()
   await later(simulation, 3_000)
   assert.deepEqual(one.heard, ['up 2 b2.1', 'down 2 b2.1'])
@@ -285,7 +285,7 @@ for (const [name, changes, reason] of [
     /this is node 3, not node 2/,
   ],
 ] as const) {
-  test(`refused, and said so: ${name}`, async () => {
+  test(`refused and logged: ${name}`, async () => {
     const lines: string[] = []
     const simulation = new Simulation(12, { log: (line) => lines.push(line) })
     const [one, two] = [new SimNode(simulation, 1, [1, 2]), new SimNode(simulation, 2, [1, 2])]
@@ -302,7 +302,7 @@ for (const [name, changes, reason] of [
   })
 }
 
-test('a node that is away is said to be after ten seconds, once each time', async () => {
+test('an unreachable node is logged after ten seconds, once per outage', async () => {
   const lines: string[] = []
   const simulation = new Simulation(14, { log: (line) => lines.push(line) })
   const [one, two] = [new SimNode(simulation, 1, [1, 2]), new SimNode(simulation, 2, [1, 2])]
@@ -321,7 +321,7 @@ test('a node that is away is said to be after ten seconds, once each time', asyn
   assert.equal(said(), 2)
 })
 
-test('what is queued when a transport closes still arrives; its peers hear the end at once', async () => {
+test('queued frames still arrive when a transport closes, and its peers notice the close at once', async () => {
   const { simulation, one, two } = await pair(13)
   one.send(2, 'control', 42)
   await simulation.settle(one.transport.close())
@@ -336,7 +336,7 @@ test('what is queued when a transport closes still arrives; its peers hear the e
   await until(simulation, () => two.isUp(1))
 })
 
-test('a port that is taken is a NetError', async () => {
+test('a port that is in use is a NetError', async () => {
   const simulation = new Simulation(14)
   const one = new SimNode(simulation, 1, [1, 2])
   const env = one.host.boot()
@@ -370,7 +370,7 @@ test('handlers may close the transport', async () => {
   }
 })
 
-test('one seed, one trace', async () => {
+test('the same seed produces the same trace', async () => {
   const run = async (): Promise<string> => {
     const simulation = new Simulation(16)
     const nodes = await startCluster(simulation, 3)

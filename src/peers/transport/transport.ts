@@ -1,9 +1,9 @@
-// The connections between the nodes of a cluster, on the Raft port. Each node dials each peer, once per lane, and a
-// connection carries the dialler's frames only: catch-up on the data lane never stands before a heartbeat or a vote, and
-// a network that fails in one direction shows as that.
+// The connections between the nodes of a cluster, on the Raft port. Each node dials each peer once per lane, and a connection carries
+// only the dialler's frames. So catch-up traffic on the data lane never delays a heartbeat or a vote, and a one-way network failure
+// is visible as such.
 //
-// What holds for its users: `onPeerUp` and `onPeerDown` alternate for a peer; between them, the frames of one lane arrive
-// in order and without gaps, up to where the session ends. What was sent shortly before the end may be lost.
+// Guarantees: `onPeerUp` and `onPeerDown` alternate for each peer. Between them, the frames of one lane arrive in order and without
+// gaps. Frames sent shortly before a session ends may be lost.
 
 import type { NodeId } from '../../base/brand.ts'
 import { assert } from '../../base/assert.ts'
@@ -23,7 +23,7 @@ import type { EntryQueue } from './send-queue.ts'
 import { checkConfig } from './transport-config.ts'
 import type { TransportContext } from './transport-context.ts'
 
-/** control: heartbeats, votes, acknowledgements, requests; data: log entries, live and catch-up. */
+/** The connection that a frame uses. `control`: heartbeats, votes, acknowledgements and RPCs. `data`: log entries, live and catch-up. */
 export type Lane = 'control' | 'data'
 
 /** One process of a node. */
@@ -45,80 +45,80 @@ export interface TransportOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'network' | 'log'>
   readonly self: NodeIdentity
   readonly listen: NetAddress
-  /** The others, without this node. */
+  /** The other nodes, excluding this one. */
   readonly peers: readonly PeerAddress[]
-  /** The cluster secret; required unless every address, the own one included, is a loopback address. */
+  /** The cluster secret. Required unless every address, including this node's, is a loopback address. */
   readonly secret?: Uint8Array
-  /** Without effect where there is no secret; absent: accepted. */
+  /** Defaults to `accepted`. Has no effect without a secret. */
   readonly encryption?: Encryption
-  /** That this node belongs to; undefined: none yet. Nodes of other clusters are refused, except for membership requests. */
+  /** Returns this node's cluster id, or undefined if it has none yet. Nodes of other clusters may only send membership requests. */
   readonly clusterId?: () => string | undefined
   /** The largest frame that is sent or accepted. */
   readonly frameBytesMax: number
   readonly handlers: TransportHandlers
 }
 
-/** None is called before `open` resolved, nor after `close` was called. */
+/** No handler is called before `open` has resolved, or after `close` was called. */
 export interface TransportHandlers {
   /**
-   * Called from the event-loop turn in which the bytes arrived, frames of one lane in order, never before the peer is up
-   * or after it is down. The bytes are the callee's to keep; a small frame may be a view of a larger buffer.
+   * Called in the event loop turn in which the bytes arrived, in order per lane, and only while the peer is up. The handler may keep
+   * the bytes, but a small frame may be a view of a larger buffer.
    */
   onFrame(from: NodeIdentity, lane: Lane, frame: Uint8Array): void
-  /** The peer's process is reachable: both directions of the control lane stand, both sides are verified. */
+  /** Called when the control lane is established in both directions and both sides are authenticated. */
   onPeerUp(peer: NodeIdentity): void
   /**
-   * Once per up: a connection with the peer ended, or it was silent for some seconds. `lost: …` is the end of a
-   * connection, as of a killed process: suspicion at once.
+   * Called once per `onPeerUp`, when a connection with the peer closes or the peer is silent for a few seconds. A reason of `lost: …`
+   * means a closed connection, as from a killed process, so the peer can be presumed failed at once.
    */
   onPeerDown(peer: NodeIdentity, reason: string): void
-  /** The peer is a Kafka client of this node by this connection. Absent: none is taken. */
+  /** Receives a peer's Kafka client connection. If absent, such connections are refused. */
   readonly onClient?: (from: NodeIdentity, connection: Connection) => void
-  /** A node that has proved the cluster secret, but need not be a peer, sends a membership request. Absent: none is accepted. */
+  /** Receives a membership connection from a node that knows the cluster secret but need not be a peer. If absent, these are refused. */
   readonly onMemberRequest?: (from: NodeIdentity, connection: Connection) => void
-  /** An incoming connection's handshake has failed. `remote`: the caller's host. */
+  /** Called when an incoming handshake has failed. `remote` is the caller's host. */
   readonly onRefused?: (failure: HandshakeFailure, remote: string) => void
-  /** Room again after `send` returned false to a peer that is up. */
+  /** Called when a lane accepts frames again, after `send` returned false for a peer that is up. */
   onDrain(peer: NodeId, lane: Lane): void
 }
 
-/** For status pages. */
+/** The state of the connections with one peer, for status pages. */
 export interface PeerState {
   readonly nodeId: NodeId
   readonly address: NetAddress
-  /** Up. */
+  /** True while the peer is up. */
   readonly connected: boolean
-  /** Up, and nothing that either side sends is in the clear. */
+  /** True if the peer is up and all traffic in both directions is encrypted. */
   readonly encrypted: boolean
-  /** While up. */
+  /** The identity of the peer's process, while it is up. */
   readonly identity: NodeIdentity | undefined
-  /** Of both lanes. */
+  /** The bytes queued on both lanes. */
   readonly pendingBytes: number
-  /** Why it is not connected, or what was last wrong. */
+  /** Why the peer is not connected, or the most recent error. */
   readonly lastError: string | undefined
-  /** Why the last attempt to reach it failed, in words for people; undefined while it is connected, and before. */
+  /** A human-readable reason why the last dial failed. Undefined while connected, and before the first failure. */
   readonly trouble: string | undefined
   /**
-   * A node responds at the address, but no session starts. `identity`: it is another node, or does not know this one. `one-way`: it does
-   * not dial back.
+   * Set if a node responds at the address but no session starts. `identity`: it is a different node, or does not know this one.
+   * `one-way`: it does not dial back.
    */
   readonly mismatch: 'identity' | 'one-way' | undefined
 }
 
-/** Since the start. */
+/** Totals since the transport opened. */
 export interface TransportCounters {
   /** Frames with a wrong checksum or a forbidden length. */
   readonly badFrames: number
   /** Incoming connections whose handshake was refused or failed. */
   readonly handshakesFailed: number
-  /** Incoming connections that there was no room for. */
+  /** Incoming connections that were dropped because of the connection limit. */
   readonly connectionsDropped: number
 }
 
 const TICK_MS = 1_000
-/** How long what is queued may take to leave when the transport closes. */
+/** How long `close` waits for queued frames to be sent. */
 const FINISH_MS_MAX = 300
-/** Of lines about connections that fail or are refused, for each cause. */
+/** The minimum interval between log lines about failed or refused connections, per cause. */
 const LOG_INTERVAL_MS = 60_000
 const LANES = 2
 
@@ -155,7 +155,7 @@ export class Transport {
     this.#peers = new Map(peers.map((peer) => [peer.nodeId, new PeerLinks(this.#context, peer)]))
   }
 
-  /** Listening when it resolves. TransportConfigError for settings that can't work, NetError when the port is taken. */
+  /** Resolves once the port is listening. Fails with TransportConfigError for invalid settings, or NetError if the port is in use. */
   static async open(options: TransportOptions): Promise<Transport> {
     checkConfig(options)
     const transport = new Transport(options)
@@ -184,7 +184,7 @@ export class Transport {
     return env.network.listen(address, accept, { sharedKey: { key: encryption.key, onRefused } })
   }
 
-  /** With the port that was taken. */
+  /** The listening address, with the port that was actually bound. */
   get address(): NetAddress {
     assert(this.#listener !== undefined, 'open has resolved')
     return this.#listener.address
@@ -220,15 +220,15 @@ export class Transport {
     }
   }
 
-  /** Of the peer's process, while it is up. */
+  /** The identity of the peer's process, or undefined while it is down. */
   identityOf(peer: NodeId): NodeIdentity | undefined {
     return this.#peers.get(peer)?.identity
   }
 
   /**
-   * Queues one frame (1 to `frameBytesMax` bytes, in any number of chunks, which must not change until `onTaken`); it is
-   * written together with the others of this event-loop turn. False: nothing was queued, since the peer is not up or the
-   * lane is over its high mark; `onPeerUp` or `onDrain` tells when to try again.
+   * Queues one frame of 1 to `frameBytesMax` bytes, in any number of chunks, which must not change until `onTaken`. It is written
+   * together with the other frames of this event loop turn. Returns false if the peer is down or the lane is above its high mark;
+   * `onPeerUp` or `onDrain` then signals when to retry.
    */
   send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
     const bytes = frame.reduce((sum, chunk) => sum + chunk.byteLength, 0)
@@ -236,7 +236,10 @@ export class Transport {
     return !this.#closed && this.#peers.get(to)?.send(lane, frame, notes) === true
   }
 
-  /** For frames that are built in place; do not keep it. Undefined: the peer is down, or the lane is not connected yet. */
+  /**
+   * Returns the lane's queue for building frames in place; do not cache it. Undefined if the peer is down or the lane is not
+   * connected yet.
+   */
   queueTo(to: NodeId, lane: Lane): EntryQueue | undefined {
     return this.#peers.get(to)?.queueOf(lane)
   }
@@ -246,7 +249,7 @@ export class Transport {
     for (const peer of this.#peers.values()) peer.queueOf(lane)?.flush()
   }
 
-  /** A connection to the peer's Kafka protocol, by which this node is its client. Fails with NetError (see `dialClient`). */
+  /** Opens a Kafka client connection to the peer. Fails with NetError (see `dialClient`). */
   connectClient(to: NodeId, timeoutMs: number): Promise<Connection> {
     const peer = this.#peers.get(to)
     if (peer === undefined) {
@@ -265,7 +268,7 @@ export class Transport {
     return this.#peers.get(to)?.pendingBytes(lane) ?? 0
   }
 
-  /** Sends what is queued, for a moment, and ends all connections. */
+  /** Waits briefly for queued frames to be sent, then closes all connections. */
   async close(): Promise<void> {
     if (this.#closed) return
     this.#closed = true
@@ -312,7 +315,7 @@ export class Transport {
     this.#incoming.add(link)
   }
 
-  /** Those that stand are bounded by the peers' lanes. Of the others the oldest makes room. */
+  /** Enforces the connection limit by evicting the oldest unauthenticated connection. Established ones are bounded by the peers' lanes. */
   #hasRoom(): boolean {
     if (this.#incoming.size < this.#peers.size * LANES * 4 + 16) return true
     for (const link of this.#incoming) {
@@ -329,7 +332,8 @@ export class Transport {
     const { fault, detail, claimed } = failure
     if (!this.#closed) this.#context.handlers.onRefused?.(failure, remote)
     const known = claimed !== undefined && this.#peers.has(claimed)
-    // Peers that do not require encryption begin every session so. One that can't encrypt shows when this node dials it.
+    // Not logged, because peers that do not require encryption start every session this way. One that cannot encrypt is reported when
+    // dialled.
     if (known && fault === 'unencrypted') return
     const cause = `accept ${known ? claimed : 'stranger'} ${fault}`
     const fields = { remote, peer: claimed, reason: detail }

@@ -1,9 +1,9 @@
-// Why another node is not reached, told so that a person knows where to look: at the name, at the node, or at what lies between.
+// Describes why a node is unreachable, so that an operator knows whether to check DNS, the node or the network.
 
 import { hostPort } from '../../base/hosts.ts'
 import type { NetAddress } from '../../env/network.ts'
 
-/** By the codes of a NetError. Others come from connections that break off, and say less than their message. */
+/** Maps NetError codes to faults. Other codes come from broken connections, where the message says more than the code. */
 const FAULTS = {
   ENOTFOUND: 'unknown-name',
   EAI_AGAIN: 'no-name-server',
@@ -13,14 +13,14 @@ const FAULTS = {
   ENETUNREACH: 'silent',
 } as const
 
-/** `network`: the connection itself failed in another way. */
+/** Why a node could not be reached. `network` covers all other connection failures. */
 export type ReachFault = (typeof FAULTS)[keyof typeof FAULTS] | 'network'
 
 export function reachFaultOf(code: string): ReachFault {
   return Object.hasOwn(FAULTS, code) ? FAULTS[code as keyof typeof FAULTS] : 'network'
 }
 
-/** `reason` is what the connection failed with. */
+/** Returns a human-readable description of the fault. `reason` is the connection's error message. */
 export function unreachedText(fault: string, address: NetAddress, reason: string): string {
   switch (fault) {
     case 'unknown-name':

@@ -1,4 +1,4 @@
-// Whoever listens on the way between two nodes reads nothing, over real sockets.
+// Tests over real sockets that an eavesdropper between two nodes cannot read their frames.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -13,7 +13,7 @@ import { Transport } from './transport.ts'
 
 const FRAME = Buffer.from('what nobody else may read')
 
-/** Passes everything on to the port, and keeps it. Returns its own port. */
+/** Starts a proxy that forwards to `port` and records all bytes. Returns the proxy's port. */
 async function tap(t: TestContext, port: number, heard: Buffer[]): Promise<number> {
   const server = createServer((near) => {
     const far = connect(port, '127.0.0.1')

@@ -1,6 +1,5 @@
-// AddPartitionsToTxn (key 24): a producer adds partitions to its transaction before it writes to them (KIP-98). 2: PRODUCER_FENCED;
-// 4: several transactions in one request, in fields of their own, each of which may ask only for verification (KIP-890);
-// 5: TRANSACTION_ABORTABLE.
+// AddPartitionsToTxn (key 24): a producer adds partitions to its transaction before it writes to them (KIP-98). v2: PRODUCER_FENCED;
+// v4: batched transactions in separate fields, each optionally verify-only (KIP-890); v5: TRANSACTION_ABORTABLE.
 
 import { api } from '../message.ts'
 import { array, bool, field, int16, int32, int64Clamped, string, struct } from '../schema.ts'

@@ -1,11 +1,11 @@
-// AlterClientQuotas (key 49): quotas of users, client ids and addresses are set and removed (KIP-546).
+// AlterClientQuotas (key 49): sets and removes the quotas of users, client ids and IP addresses (KIP-546).
 
 import { api } from '../message.ts'
 import { array, bool, field, float64, int16, int32, nullable, string, struct } from '../schema.ts'
 
 const entityData = struct([field('entityType', string), field('entityName', nullable(string))])
 
-/** The value counts unless it is to be removed. */
+/** `value` is ignored if `remove` is true. */
 const opData = struct([field('key', string), field('value', float64), field('remove', bool)])
 
 const entryData = struct([field('entity', array(entityData)), field('ops', array(opData))])

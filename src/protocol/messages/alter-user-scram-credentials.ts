@@ -1,11 +1,14 @@
-// AlterUserScramCredentials (key 51): users get passwords and lose them (KIP-554). The password itself is not sent.
+// AlterUserScramCredentials (key 51): upserts and deletes users' SCRAM credentials (KIP-554). The password itself is not sent.
 
 import { api } from '../message.ts'
 import { array, bytes, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'
 
 const scramCredentialDeletion = struct([field('name', string), field('mechanism', int8)])
 
-/** What a node keeps of a password, in its place: of users that are restored. Kafka has no such field, and numbers its tags from 0. */
+/**
+ * A Chronik extension for restoring users: the stored key and server key, sent instead of the salted password. The tag is far above
+ * Kafka's, which start at 0.
+ */
 const KEYS_TAG = 10_000
 const scramKeys = struct([field('storedKey', bytes), field('serverKey', bytes)])
 

@@ -1,7 +1,6 @@
-// ApiVersions (key 18): which APIs and versions the node speaks. Its response never has a flexible
-// header, and a version that the node does not know is answered with a version 0 body (KIP-511). 3:
-// client software and features; 4: a feature's lowest version may be 0; 5: the client may name the cluster and node that it
-// expects (KIP-1242).
+// ApiVersions (key 18): lists the APIs and versions that the node supports. The response never has a flexible header, and an
+// unsupported request version gets a v0 response (KIP-511). v3: client software and features; v4: a feature's minimum version may be
+// 0; v5: the client may name the cluster and node that it expects (KIP-1242).
 
 import { api } from '../message.ts'
 import { array, bool, field, int16, int32, int64Clamped, nullable, string, struct } from '../schema.ts'

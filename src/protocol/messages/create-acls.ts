@@ -1,4 +1,4 @@
-// CreateAcls (key 30): adds access rules. 1: patterns of resource names (KIP-290).
+// CreateAcls (key 30): creates ACLs. v1: resource pattern types (KIP-290).
 
 import { api } from '../message.ts'
 import { array, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'

@@ -1,4 +1,4 @@
-// CreatePartitions (key 37): raises the number of partitions of topics. 3: throttling (KIP-599).
+// CreatePartitions (key 37): increases the partition count of topics. v3: throttling (KIP-599).
 
 import { api } from '../message.ts'
 import { array, bool, field, int16, int32, nullable, string, struct } from '../schema.ts'

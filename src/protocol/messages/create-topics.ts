@@ -1,6 +1,5 @@
-// CreateTopics (key 19): creates topics, by number of partitions and replicas or by explicit
-// assignment. 4: -1 takes the node's default; 5: the answer holds the configuration; 6: throttling
-// (KIP-599); 7: topic ids.
+// CreateTopics (key 19): creates topics, by partition count and replication factor or by explicit assignment. v4: -1 means the broker
+// default; v5: the response includes the configs; v6: throttling (KIP-599); v7: topic ids.
 
 import { api } from '../message.ts'
 import { array, bool, field, int16, int32, int8, nullable, string, struct, uuid } from '../schema.ts'

@@ -1,4 +1,4 @@
-// DeleteAcls (key 31): removes the access rules that match filters, and tells which. 1: patterns of resource names (KIP-290).
+// DeleteAcls (key 31): deletes the ACLs that match the filters, and returns them. v1: resource pattern types (KIP-290).
 
 import { api } from '../message.ts'
 import { array, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'

@@ -1,4 +1,4 @@
-// DeleteGroups (key 42): deletes groups without members, with their offsets. 3: an error message.
+// DeleteGroups (key 42): deletes empty groups and their offsets. v3: an error message.
 
 import { api } from '../message.ts'
 import { array, field, int16, int32, nullable, string, struct } from '../schema.ts'

@@ -1,4 +1,4 @@
-// DeleteRecords (key 21): moves the start of partitions forward; -1 means to the high watermark.
+// DeleteRecords (key 21): advances the log start offset of partitions. An offset of -1 means the high watermark.
 
 import { api } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, string, struct } from '../schema.ts'

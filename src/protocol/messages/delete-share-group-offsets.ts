@@ -1,4 +1,4 @@
-// DeleteShareGroupOffsets (key 92): deletes the state that a share group without members has for whole topics.
+// DeleteShareGroupOffsets (key 92): deletes an empty share group's state for whole topics.
 
 import { api } from '../message.ts'
 import { array, field, int16, int32, nullable, string, struct, uuid } from '../schema.ts'

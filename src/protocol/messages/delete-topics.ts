@@ -1,5 +1,4 @@
-// DeleteTopics (key 20): deletes topics. 5: an error message; 6: by name or by id, in another
-// field.
+// DeleteTopics (key 20): deletes topics. v5: an error message; v6: topics by name or by id, in a new field.
 
 import { api } from '../message.ts'
 import { array, field, int16, int32, nullable, string, struct, uuid } from '../schema.ts'

@@ -1,4 +1,4 @@
-// DescribeAcls (key 29): the access rules that match a filter. 1: patterns of resource names (KIP-290).
+// DescribeAcls (key 29): lists the ACLs that match a filter. v1: resource pattern types (KIP-290).
 
 import { api } from '../message.ts'
 import { array, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'

@@ -1,10 +1,13 @@
-// DescribeCluster (key 60): cluster id, controller and nodes (KIP-700). 1: endpoint type, nodes or
-// controllers (KIP-919); 2: fenced nodes.
+// DescribeCluster (key 60): returns the cluster id, controller and nodes (KIP-700). v1: the endpoint type, brokers or controllers
+// (KIP-919); v2: fenced brokers.
 
 import { api } from '../message.ts'
 import { array, bool, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'
 
-/** Chronik's own field: the machine of a further shard, named by the node id of its first shard. Kafka's clients skip unknown tags. */
+/**
+ * A Chronik extension: identifies the machine of an additional shard by the node id of its first shard. Kafka's clients skip unknown
+ * tags.
+ */
 const MACHINE_TAG = 10_000
 
 const describeClusterBroker = struct([

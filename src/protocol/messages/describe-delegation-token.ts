@@ -1,4 +1,4 @@
-// DescribeDelegationToken (key 41): the tokens that there are (KIP-48).
+// DescribeDelegationToken (key 41): lists delegation tokens (KIP-48).
 
 import { api } from '../message.ts'
 import { array, bytes, field, int16, int32, int64Clamped, nullable, string, struct } from '../schema.ts'

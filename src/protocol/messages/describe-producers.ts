@@ -1,4 +1,4 @@
-// DescribeProducers (key 61): what a replica remembers of the producers of its partitions (KIP-664).
+// DescribeProducers (key 61): returns the producer state of a replica's partitions (KIP-664).
 
 import { api } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, nullable, string, struct } from '../schema.ts'

@@ -1,4 +1,4 @@
-// DescribeShareGroupOffsets (key 90): the start offsets of share groups; null topics ask for all. 1: the lag (KIP-1226).
+// DescribeShareGroupOffsets (key 90): returns the start offsets of share groups; null topics mean all. v1: the lag (KIP-1226).
 
 import { api } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'
@@ -14,12 +14,12 @@ const responsePartition = struct([
   field('lag', int64Clamped, { since: 1, default: -1, ignorable: true }),
   field('errorCode', int16),
   field('errorMessage', nullable(string), { default: null }),
-  // Chronik's own: -1 where not known. All but the first are totals since the last reset; dead letters count as archived too.
+  // Chronik extensions, -1 if unknown. All but `inFlight` are totals since the last reset. Dead letters also count as archived.
   field('inFlight', int64Clamped, { tag: 10_000, default: -1 }),
   field('redelivered', int64Clamped, { tag: 10_001, default: -1 }),
   field('deadLettered', int64Clamped, { tag: 10_002, default: -1 }),
   field('archived', int64Clamped, { tag: 10_003, default: -1 }),
-  // Why dead letters can't be written now.
+  // The reason why dead letters cannot currently be written, or null.
   field('deadLetterError', nullable(string), { tag: 10_004, default: null }),
 ])
 

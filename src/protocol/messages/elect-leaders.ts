@@ -1,5 +1,4 @@
-// ElectLeaders (key 43): makes the preferred replicas lead, or (KIP-460) any replica that is left. 1: the type of election and an
-// error for all.
+// ElectLeaders (key 43): triggers preferred or unclean (KIP-460) leader elections. v1: the election type and a top-level error code.
 
 import { api } from '../message.ts'
 import { array, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'

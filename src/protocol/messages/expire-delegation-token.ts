@@ -1,4 +1,4 @@
-// ExpireDelegationToken (key 40): a token ends at another time, or at once (KIP-48).
+// ExpireDelegationToken (key 40): changes a token's expiry time, or expires it immediately (KIP-48).
 
 import { api } from '../message.ts'
 import { bytes, field, int16, int32, int64Clamped, struct } from '../schema.ts'

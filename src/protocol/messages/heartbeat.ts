@@ -1,5 +1,4 @@
-// Heartbeat (key 12): keeps a member's session alive and tells it of a rebalance. 3: static members
-// (KIP-345).
+// Heartbeat (key 12): keeps a member's session alive and notifies it of a rebalance. v3: static members (KIP-345).
 
 import { api } from '../message.ts'
 import { field, int16, int32, nullable, string, struct } from '../schema.ts'

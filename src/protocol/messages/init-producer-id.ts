@@ -1,13 +1,13 @@
-// InitProducerId (key 22): a producer id and epoch, for an idempotent or a transactional producer.
-// 3: a producer may name the id and epoch that it has (KIP-360); 4: PRODUCER_FENCED; 5:
-// TRANSACTION_ABORTABLE. Version 6 (two-phase commit, KIP-939) is not stable in Kafka 4.4.
+// InitProducerId (key 22): assigns a producer id and epoch to an idempotent or transactional producer. v3: the producer may send its
+// current id and epoch (KIP-360); v4: PRODUCER_FENCED; v5: TRANSACTION_ABORTABLE. v6 (two-phase commit, KIP-939) is not stable in
+// Kafka 4.4.
 
 import { api } from '../message.ts'
 import { field, int16, int32, int64, int64Clamped, nullable, string, struct } from '../schema.ts'
 
 /**
- * Ids below it may be in use by producers that this cluster does not know, those of a cluster that is restored. Kafka has no such field,
- * and numbers its tags from 0.
+ * A Chronik extension for restores: ids below this value may still be in use by producers of the original cluster. The tag is far
+ * above Kafka's, which start at 0.
  */
 const USED_BELOW_TAG = 10_000
 

@@ -1,5 +1,4 @@
-// LeaveGroup (key 13): takes members out of a classic group. 3: several members in one request; 5:
-// a reason.
+// LeaveGroup (key 13): removes members from a classic group. v3: several members in one request; v5: a reason.
 
 import { api } from '../message.ts'
 import { array, field, int16, int32, nullable, string, struct } from '../schema.ts'

@@ -1,4 +1,5 @@
-// The link's messages as level 14 sends them. Kafka has no classes to compare them with, and a link is upgraded apart from the nodes.
+// Pins the wire format of the link APIs at feature level 14. Kafka has no classes to compare with, and a link is upgraded separately
+// from the nodes.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -8,11 +9,11 @@ import { alterLinksApi, commitLinkedOffsets, describeLinksApi, writeLinked } fro
 
 const APIS: readonly AnyApi[] = [describeLinksApi, alterLinksApi, writeLinked, commitLinkedOffsets]
 
-/** The tagged fields of level 15, as they read where they were not sent. */
+/** Matches the tagged fields of feature level 15 when they hold their defaults because they were not sent. */
 const isAbsentReport = (name: string, field: unknown): boolean =>
   (name === 'report' && field === null) || (name === 'reports' && JSON.stringify(field) === '[]')
 
-test('the link APIs keep their keys and their bytes', () => {
+test('the keys and the wire format of the link APIs do not change', () => {
   const text = readFileSync(new URL('fixtures/link-v0.json', import.meta.url), 'utf8')
   const fixtures = JSON.parse(text) as Record<string, [base64: string, value: unknown]>
   for (const api of APIS) {

@@ -45,7 +45,7 @@ export const TOPIC_LINK_FIELDS = [
   field('createdAtMs', int64, { tag: 0, default: -1 }),
 ] as const
 
-/** `ReportedProblem`s. */
+/** The wire form of a list of `ReportedProblem`. */
 const PROBLEMS = field(
   'problems',
   array(
@@ -86,7 +86,7 @@ export const describeLinksApi = api({
 export const LinkAction = {
   /** Creates a linked topic that no process has claimed. */
   create: 0,
-  /** Begins the generation after the given one. */
+  /** Takes over the topic by starting the generation after the given one. */
   claim: 1,
   /** Adds partitions and replaces the configs. */
   update: 2,
@@ -95,13 +95,13 @@ export const LinkAction = {
   beginPromotion: 4,
   /** Makes the topic writable. `partitions` has the end of each sealed log. */
   finishPromotion: 5,
-  /** Stores the `copiedEnd` of `partitions`, before their logs are sealed. The first value stays. */
+  /** Stores the `copiedEnd` of `partitions` before their logs are sealed. A value that is already stored is kept. */
   endCopy: 6,
   /** Replaces the `report` of a link process, from feature level 15 on. It names no topic. */
   reportProblems: 7,
 } as const
 
-/** Each action reads only the fields that it needs. */
+/** One change in an AlterLinks request. Each action reads only the fields that it needs. */
 export const linkChange = struct([
   field('action', int8),
   field('name', string),
@@ -114,7 +114,7 @@ export const linkChange = struct([
   field('replicationFactor', int16),
   field('configs', array(struct([field('name', string), field('value', string)]))),
   field('leaseMs', int32),
-  /** A duration, so that the link's clock does not matter; -1: not known. */
+  /** The link's lag, or -1 if unknown. It is sent as a duration so that the link's clock does not matter. */
   field('lagMs', int64),
   field('partitions', array(partitionLink)),
   field('report', nullable(struct([field('selection', string), PROBLEMS])), { tag: 0, default: null }),
@@ -124,7 +124,7 @@ export const alterLinksApi = api({
   name: 'AlterLinks',
   versions: [0, 0],
   request: struct([field('changes', array(linkChange))]),
-  /** In the order of the request, as in the APIs below. */
+  /** The results are in request order, here and in the APIs below. */
   response: struct([THROTTLE, field('results', array(struct(ERROR)))]),
 })
 

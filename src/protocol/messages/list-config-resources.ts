@@ -1,4 +1,4 @@
-// ListConfigResources (key 74): what has configs, by name (KIP-1142). 0: only client metrics; 1: the types that are asked for, or all.
+// ListConfigResources (key 74): lists the resources that have configs (KIP-1142). v0: only client metrics; v1: the requested types, or all.
 
 import { api } from '../message.ts'
 import { array, field, int16, int32, int8, string, struct } from '../schema.ts'

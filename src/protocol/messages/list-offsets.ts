@@ -1,13 +1,12 @@
-// ListOffsets (key 2): finds offsets by timestamp, or by a special timestamp: -1 latest, -2
-// earliest, -3 of the highest timestamp (7), -4 earliest local (8), -5 latest tiered (9), -6
-// earliest to be tiered (11).
+// ListOffsets (key 2): finds offsets by timestamp. Special timestamps: -1 latest, -2 earliest, -3 max timestamp (v7), -4 earliest
+// local (v8), -5 latest tiered (v9), -6 earliest pending upload (v11).
 
 import { api } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, int8, string, struct } from '../schema.ts'
 
 /**
- * Chronik's own. With the latest offset, a client may ask for the lag of a consumer at `lagFrom`, which leaves out transaction markers
- * and aborted records. The answer is -1 if it was not asked for, or the node does not know the field.
+ * A Chronik extension. A request for the latest offset may also ask for the lag of a consumer at `lagFrom`, excluding transaction
+ * markers and aborted records. `lag` is -1 if it was not requested or the node does not support the field.
  */
 const LAG_TAG = 10_000
 

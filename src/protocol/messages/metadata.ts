@@ -1,7 +1,6 @@
-// Metadata (key 3): nodes, topics, partitions and their leaders. Version 0 asks for all topics with
-// an empty list; later ones with null, and an empty list asks for none. 4: may create topics; 7:
-// leader epochs; 8: authorized operations; 10: topic ids in the answer; 12: topics may be asked for
-// by id; 13: an error of the whole request.
+// Metadata (key 3): returns nodes, topics, partitions and their leaders. In v0, an empty list requests all topics; in later versions,
+// null requests all and an empty list none. v4: the auto-creation flag; v7: leader epochs; v8: authorized operations; v10: topic ids
+// in the response; v12: topics requested by id; v13: a top-level error code.
 
 import { api } from '../message.ts'
 import { array, bool, field, int16, int32, nullable, string, struct, uuid } from '../schema.ts'

@@ -1,6 +1,5 @@
-// OffsetCommit (key 8): stores a group's offsets. Version 2 to 4 may state a retention; 6: leader
-// epochs; 7: static members (KIP-345); 9: member epochs of the consumer protocol (KIP-848); 10:
-// topics by id.
+// OffsetCommit (key 8): stores a group's offsets. v2 to v4: a retention time; v6: leader epochs; v7: static members (KIP-345); v9:
+// member epochs of the consumer protocol (KIP-848); v10: topic ids.
 
 import { api } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'

@@ -1,4 +1,4 @@
-// OffsetDelete (key 47): forgets what a group committed for some partitions (KIP-496).
+// OffsetDelete (key 47): deletes a group's committed offsets for the given partitions (KIP-496).
 
 import { api } from '../message.ts'
 import { array, field, int16, int32, string, struct } from '../schema.ts'

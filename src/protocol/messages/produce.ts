@@ -1,15 +1,13 @@
-// Produce (key 0): appends record batches to partitions, one batch per partition and request.
-// Versions 0-2 exist only to be advertised and refused (librdkafka takes their absence for "no
-// compression"). 3: transactional id; 7: zstd; 8: errors by record; 10: the new leader comes with
-// NOT_LEADER_OR_FOLLOWER (KIP-951); 12: adds partitions to transactions by itself (KIP-890); 13:
-// topics by id.
+// Produce (key 0): appends record batches to partitions, one batch per partition and request. v0 to v2 are advertised but rejected,
+// because librdkafka disables compression if they are missing. v3: transactional id; v7: zstd; v8: per-record errors; v10:
+// NOT_LEADER_OR_FOLLOWER names the new leader (KIP-951); v12: adds partitions to transactions implicitly (KIP-890); v13: topic ids.
 
 import { api } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, nullable, records, string, struct, uuid } from '../schema.ts'
 
 /**
- * Where in the log the batches lie that a restore sends, and after them where the log ends. Kafka has no such fields; its clients pass over
- * tags that they don't know, and its own are numbered from 0.
+ * A Chronik extension for restores: the request gives the offset at which to write the batches, and the response the resulting log
+ * end offset. Kafka's clients skip unknown tags, and Kafka's own tags start at 0.
  */
 const RESTORE_TAG = 10_000
 

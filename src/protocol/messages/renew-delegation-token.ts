@@ -1,4 +1,4 @@
-// RenewDelegationToken (key 39): a token is good for longer (KIP-48).
+// RenewDelegationToken (key 39): extends the expiry time of a delegation token (KIP-48).
 
 import { api } from '../message.ts'
 import { bytes, field, int16, int32, int64Clamped, struct } from '../schema.ts'

@@ -1,4 +1,5 @@
-// SaslAuthenticate (key 36): a token of the mechanism that the handshake named (KIP-152), and for how long the login holds (KIP-368).
+// SaslAuthenticate (key 36): exchanges SASL tokens of the mechanism chosen in the handshake (KIP-152), and returns the session
+// lifetime (KIP-368).
 
 import { api } from '../message.ts'
 import { bytes, field, int16, int64Clamped, nullable, string, struct } from '../schema.ts'

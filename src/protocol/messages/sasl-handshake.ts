@@ -1,4 +1,5 @@
-// SaslHandshake (key 17): by which mechanism the client wants to log in. After version 0 its tokens come without requests around them.
+// SaslHandshake (key 17): selects the SASL mechanism. After a v0 handshake, the client sends raw SASL tokens instead of
+// SaslAuthenticate requests.
 
 import { api } from '../message.ts'
 import { array, field, int16, string, struct } from '../schema.ts'

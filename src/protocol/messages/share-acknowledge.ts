@@ -1,5 +1,4 @@
-// ShareAcknowledge (key 79): a share consumer says what became of the records that it acquired (KIP-932). 2: renewals of locks
-// (KIP-1222).
+// ShareAcknowledge (key 79): a share consumer acknowledges the records that it acquired (KIP-932). v2: lock renewal (KIP-1222).
 
 import { api } from '../message.ts'
 import { array, bool, field, int16, int32, int64Clamped, int8, nullable, string, struct, uuid } from '../schema.ts'
@@ -9,7 +8,7 @@ import { nodeEndpoint } from './produce.ts'
 export const AcknowledgeType = { GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, RENEW: 4 } as const
 export type AcknowledgeType = (typeof AcknowledgeType)[keyof typeof AcknowledgeType]
 
-/** Between the two, each request of a share session has the epoch of the previous one plus one. */
+/** The epochs that open and close a share session. Every other request increments the epoch by one. */
 export const ShareSessionEpoch = { OPEN: 0, CLOSE: -1 } as const
 
 /** `acknowledgeTypes` has one type for the whole range, or one for each offset. */

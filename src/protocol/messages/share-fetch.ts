@@ -1,5 +1,5 @@
-// ShareFetch (key 78): a share consumer acquires records, and may acknowledge earlier ones in the same request (KIP-932). 2: acquire
-// modes (KIP-1206) and renewals of locks (KIP-1222).
+// ShareFetch (key 78): a share consumer acquires records, and may acknowledge earlier ones in the same request (KIP-932). v2: acquire
+// modes (KIP-1206) and lock renewal (KIP-1222).
 
 import { api } from '../message.ts'
 import {

@@ -1,5 +1,5 @@
-// UpdateFeatures (key 57): raises or lowers what the whole cluster has finalized (KIP-584). 1: upgrade types instead of a flag, and
-// validateOnly; 2: all updates are done or none, so that no results of single ones are told.
+// UpdateFeatures (key 57): upgrades or downgrades the cluster's finalized features (KIP-584). v1: upgrade types instead of a flag,
+// and validateOnly; v2: updates are atomic, so there are no per-feature results.
 
 import { api } from '../message.ts'
 import { array, bool, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'

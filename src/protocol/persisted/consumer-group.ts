@@ -1,6 +1,5 @@
-// A group of the consumer protocol (KIP-848) as it lies in __consumer_offsets. As in
-// `offset-commit.ts`, the int16 that opens a key is the record's type, and a tombstone has no value.
-// Type 4, which Kafka has replaced with the metadata hash, is neither written nor read.
+// The records of a consumer-protocol group (KIP-848) in __consumer_offsets. As in `offset-commit.ts`, a key's leading int16 is the
+// record type, and a tombstone has no value. Type 4, which Kafka replaced with the metadata hash, is neither written nor read.
 
 import { versioned } from '../message.ts'
 import { array, bytes, field, int32, int64, int64Clamped, int8, nullable, string, struct, uuid } from '../schema.ts'

@@ -1,12 +1,11 @@
-// Committed offsets as they lie in __consumer_offsets. The int16 that opens the key is the record's
-// type: 0 or 1 (same layout, 1 is written) here, 2 for a group. The value's is its version; Kafka
-// writes 3, or 1 when the commit names an expiry, and 4 once topic ids are in use. A tombstone has
-// no value.
+// The records of committed offsets in __consumer_offsets. A key's leading int16 is the record type: 0 or 1 for an offset (same
+// layout; 1 is written), 2 for a group. A value's leading int16 is its version: Kafka writes 3, or 1 if the commit has an expiry
+// time, or 4 once topic ids are in use. A tombstone has no value.
 
 import { versioned } from '../message.ts'
 import { field, int32, int64, string, uuid } from '../schema.ts'
 
-/** Written with version 1. */
+/** The key of a committed offset. It is always written as version 1. */
 export const offsetCommitKey = versioned({
   name: 'OffsetCommitKey',
   versions: [0, 1],

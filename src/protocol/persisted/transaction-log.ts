@@ -1,12 +1,15 @@
-// The state of a transactional id as it lies in __transaction_state. The int16 that opens the key is the record's type, 0; the
-// value's is its version, of which 1 is written. A tombstone has no value.
+// The record of a transactional id in __transaction_state. The key's leading int16 is the record type, 0. The value's is its version,
+// and version 1 is written. A tombstone has no value.
 
 import { versioned } from '../message.ts'
 import { array, field, int16, int32, int64, int8, nullable, string, struct, uuid } from '../schema.ts'
 
-/** Kafka keeps the last epoch in memory only, so a failover can fence a producer that merely retries. Its readers skip unknown tags. */
+/**
+ * A Chronik extension. Kafka keeps the last epoch only in memory, so a failover can fence a producer that merely retries. Kafka skips
+ * unknown tags.
+ */
 const LAST_PRODUCER_EPOCH_TAG = 10_000
-/** Kafka knows a transaction's topics by name only. */
+/** A Chronik extension. Kafka records a transaction's topics only by name. */
 const TOPIC_IDS_TAG = 10_001
 
 export const transactionLogKey = versioned({

@@ -1,4 +1,4 @@
-// Every message that the codec has, so that one test goes through them all.
+// Lists every message that the codec has, so that a test can iterate over them all.
 
 import { APIS } from '../apis.ts'
 import type { MessageFormat } from '../message.ts'

@@ -9,7 +9,7 @@ export interface Vector {
   readonly value: unknown
 }
 
-/** The vectors of a message, given how its file is read (`fixtures/<message>.json`). */
+/** Reads a message's golden vectors from `fixtures/<message>.json`, using `readFile`. */
 export function readFixtures(message: MessageFormat<unknown, unknown>, readFile: (path: string) => string): Vector[] {
   const text = readFile(`${import.meta.dirname}/../fixtures/${message.name}.json`)
   const rows = JSON.parse(text) as [version: number, base64: string, json: unknown][]

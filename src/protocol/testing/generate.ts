@@ -1,6 +1,5 @@
-// Random values of a message in one version, straight from its schema: every field that the version has gets a value that
-// is legal there, edges more often than chance would give them; the others keep their defaults, so that decoding what was
-// encoded gives the value back.
+// Generates random values of a message version from its schema. Every field of that version gets a legal value, biased towards edge
+// cases. The other fields keep their defaults, so that the value survives a round trip.
 
 import { defaultOf, sameValue } from '../defaults.ts'
 import type { MessageFormat } from '../message.ts'
@@ -10,11 +9,11 @@ import { below, pick, type Random } from './random.ts'
 
 export interface Size {
   readonly arrayMin: number
-  /** Longest array at the top; deeper ones are shorter. */
+  /** The maximum length of top-level arrays. Nested arrays are shorter. */
   readonly arrayMax: number
-  /** Longest string and byte field, apart from a rare one that needs a longer length. */
+  /** The maximum length of strings and byte fields, apart from the occasional long one (see `long`). */
   readonly bytesMax: number
-  /** Whether strings and bytes are now and then long enough to take other paths. */
+  /** Whether strings and byte fields are occasionally long enough to exercise other code paths. */
   readonly long: boolean
 }
 
@@ -30,7 +29,7 @@ export function generate<Value, Input>(
   return generateStruct(message.node, version, random, size) as Input & Value
 }
 
-/** Fields under tags from here on are Chronik's own: Kafka, whose classes are asked for the same message, has none of them. */
+/** Tags from this value on are Chronik extensions. They keep their defaults, because Kafka's classes must encode the same message. */
 const OWN_TAGS_FROM = 10_000
 
 /** Whether a field is part of a version. */
@@ -110,7 +109,7 @@ const SCALARS: { readonly [Kind in Scalar]: (random: Random) => unknown } = {
   int64Exact: safeInteger,
   uint16: integer(0, 0xffff),
   uint32: integer(0, 0xffffffff),
-  // No whole numbers below 1e21: JSON writes them without a point, and Kafka's converters don't take that for a float.
+  // Avoid integers below 1e21: JSON writes them without a decimal point, and Kafka's converters do not accept that as a float.
   float64: (random) => pick(random, [2 ** -1074, -1.5, random() * 1e9, 1e300, -0.1]),
   uuid: (random) => Buffer.from(Array.from({ length: 16 }, () => below(random, 256))).toString('base64url'),
 }

@@ -1,12 +1,12 @@
-// The JSON that Kafka's generated converters read and write (`*JsonConverter`): the fields that a version has, bytes in
-// base64, record batches as their size when written.
+// Converts to and from the JSON of Kafka's generated converters (`*JsonConverter`). It has only the version's fields, with bytes in
+// base64. Kafka writes record batches as their size only.
 
 import { defaultOf } from '../defaults.ts'
 import { INT64_MAX } from '../reader.ts'
 import type { Field, StructNode, TypeNode } from '../schema.ts'
 import { hasField, type Values } from './generate.ts'
 
-/** Stands for `Long.MAX_VALUE`, which no JavaScript number is. */
+/** A placeholder for `Long.MAX_VALUE`, which a JavaScript number cannot represent. */
 const INT64_MAX_MARK = '\u0001INT64_MAX'
 
 /** JSON text of a value as Kafka reads it. */
@@ -42,7 +42,7 @@ function toJson(node: TypeNode, value: unknown, version: number): unknown {
   }
 }
 
-/** The value that Kafka's JSON stands for; record batches are given as their size. */
+/** Converts Kafka's JSON to a message value. Record batches are represented by their size. */
 export function fromKafkaJson(node: StructNode, json: unknown, version: number): Values {
   const given = json as Values
   const value: Values = {}
@@ -74,7 +74,7 @@ function fromJson(node: TypeNode, json: unknown, version: number): unknown {
   }
 }
 
-/** A value with its record batches replaced by their sizes, as Kafka tells them. */
+/** Replaces the record batches in a value with their sizes, as in Kafka's JSON. */
 export function withRecordSizes(node: TypeNode, value: unknown): unknown {
   if (value === null && node.kind !== 'nullable') return null
   switch (node.kind) {

@@ -1,8 +1,8 @@
-// A small seeded generator, so that a failing case is told by its seed.
+// A small seeded random number generator, so that a failing case can be reproduced from its seed.
 
 export type Random = () => number
 
-/** Uniform in [0, 1); the same for the same seed (mulberry32). */
+/** Returns a deterministic generator of uniform numbers in [0, 1) (mulberry32). */
 export function seeded(seed: number): Random {
   let state = seed >>> 0
   return () => {

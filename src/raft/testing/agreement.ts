@@ -1,5 +1,4 @@
-// What must hold of a group once everything is healed: all replicas agree, nothing that was committed is lost, and nothing that was
-// deleted comes back.
+// The checks for a group after all faults are healed: all replicas agree, no committed record is lost, and no deleted key reappears.
 
 import { assert } from '../../base/assert.ts'
 import { comparePositions } from '../../base/position.ts'
@@ -27,7 +26,7 @@ export function haveAgreed(cluster: Cluster): boolean {
   })
 }
 
-/** Law R10: of each key the newest batch is what counts. None that was deleted comes back. */
+/** Checks that every replica has the newest committed batch of each key, and that no deleted key reappears (law R10). */
 export function checkNothingComesBack(cluster: Cluster): void {
   const { nodes, invariants } = cluster
   const newest = new Map<number, TestBatch>()

@@ -1,5 +1,5 @@
-// A group of replicas in one place, each step of it scripted: what is delivered, what is synced, who crashes. Around each
-// core stands the least driver there can be, in the order that `Effects` asks for. The invariants are checked throughout.
+// An in-memory Raft group in which the test scripts every step: deliveries, syncs and crashes. Each core has a minimal driver that
+// executes `Effects` in the required order. The invariants are checked throughout.
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asNodeId, asOffset, type NodeId, type Offset } from '../../base/brand.ts'
@@ -15,11 +15,11 @@ import { showMessage, showOperation } from './trace.ts'
 import { NO_VOTE, TestNode, TIMING, type Variant } from './test-node.ts'
 import { directoryOf, firstVoters } from './voters.ts'
 
-/** More steps than any test takes until its group rests. */
+/** An upper bound on the steps that any test needs until its group is idle. */
 const ROUNDS_MAX = 10_000
-/** More messages than any follower is sent at once. */
+/** An upper bound on the messages that a follower is sent at once. */
 const MESSAGES_MAX = 1_000
-/** Batches are of so many keys, each written and ended in turn. */
+/** The number of distinct keys. Each key is alternately written and deleted. */
 const KEYS = 6
 
 export interface ClusterOptions {
@@ -28,7 +28,7 @@ export interface ClusterOptions {
   readonly spares?: number
   readonly random?: () => number
   readonly variant?: Variant
-  /** Keeps a trace. */
+  /** Whether to record a trace. */
   readonly traced?: boolean
   readonly timing?: Partial<RaftTiming>
 }
@@ -98,7 +98,7 @@ export class Cluster {
     if (nodes.length > this.initialVoters.nodes.length) this.step(node, { kind: 'learners', nodes })
   }
 
-  /** `kept`: how many of the operations that were not synced survive. */
+  /** Crashes a node. The first `kept` unsynced operations survive. */
   crash(id: number, { kept = 0 }: { readonly kept?: number } = {}): void {
     const node = this.node(id)
     this.note(`${id} crashes${kept > 0 ? `, ${kept} operations survive unsynced` : ''}`)
@@ -110,7 +110,7 @@ export class Cluster {
     }
   }
 
-  /** Law R5: all that it knew is lost, and it knows that. */
+  /** Wipes a stopped node's state and marks it as a suspect (law R5). */
   damage(id: number): void {
     const node = this.node(id)
     assert(node.core === undefined, 'damage is found at a start')
@@ -120,7 +120,7 @@ export class Cluster {
     node.damaged = true
   }
 
-  /** Law R7: nothing but the tombstone is left, from which the next start creates the replica again. */
+  /** Deletes a replica and leaves only its tombstone, from which the next start recreates it (law R7). */
   deleteReplica(id: number, tombstone: HardState): void {
     const node = this.node(id)
     if (node.core !== undefined) this.crash(id)
@@ -128,7 +128,7 @@ export class Cluster {
     node.disk.wipe(this.#variant.tombstone?.(tombstone) ?? tombstone)
   }
 
-  /** Law R5: it can't rely on its log any more, while it runs. */
+  /** Makes a running node discard its log and become a suspect (law R5). */
   distrust(id: number): void {
     const node = this.node(id)
     this.note(`${id} distrusts its log`)
@@ -150,7 +150,7 @@ export class Cluster {
     for (const { id } of this.nodes) for (const peer of this.#peers(id)) this.connect(id, peer)
   }
 
-  /** Both sides learn of it at once. */
+  /** Connects two nodes and notifies both immediately. */
   connect(a: number, b: number): void {
     if (this.node(a).core === undefined || this.node(b).core === undefined) return
     this.network.connect(this.node(a).id, this.node(b).id)
@@ -158,7 +158,7 @@ export class Cluster {
     this.tell(b, a)
   }
 
-  /** Both sides learn of it at once; what was on its way is lost. */
+  /** Disconnects two nodes and notifies both immediately. Messages in flight are lost. */
   cut(a: number, b: number): void {
     this.network.cut(this.node(a).id, this.node(b).id, () => true)
     this.tell(a, b)
@@ -169,7 +169,7 @@ export class Cluster {
     for (const peer of this.#peers(this.node(id).id)) this.cut(id, peer)
   }
 
-  /** All that there is to say of the connection. */
+  /** Delivers all pending `peer-up` and `peer-down` events for the node's connection to `peer`. */
   tell(id: number, peer: number): void {
     const node = this.node(id)
     if (node.core === undefined) return
@@ -180,7 +180,7 @@ export class Cluster {
     }
   }
 
-  /** The peer's list of the groups that it leads arrives (law R8). */
+  /** Delivers a node heartbeat, which announces whether the sender leads the group (law R8). */
   heartbeat(from: number, to: number): boolean {
     const [sender, node] = [this.node(from), this.node(to)]
     if (sender.core === undefined || node.core === undefined) return false
@@ -241,7 +241,7 @@ export class Cluster {
 
   // Events
 
-  /** Waits until the node has something to do by time alone. */
+  /** Advances the clock to the node's next deadline and delivers a tick. */
   tick(id: number): void {
     const node = this.node(id)
     if (node.core === undefined || node.core.deadlineMs === Infinity) return
@@ -275,7 +275,7 @@ export class Cluster {
 
   durable(node: TestNode): void {
     const { end, logStart, hardState } = this.#variant.durable?.(node) ?? node.durable
-    // As storage has it: of a log whose place another one takes nothing is durable any more.
+    // As in real storage, no part of the log is durable while an install is pending.
     const log = node.disk.pending.some(({ kind }) => kind === 'install') ? NOTHING : end
     this.step(node, { kind: 'durable', log, logStart, hardState, nowMs: this.nowMs })
   }
@@ -320,7 +320,7 @@ export class Cluster {
     node.disk.accept(op)
   }
 
-  /** Sends what there is for the followers: of each at most `messages`, of at most `batches`. */
+  /** Sends the leader's pending messages: at most `messages` per follower, each with at most `batches` batches. */
   pump(id: number, { messages = Infinity, batches = Infinity } = {}): void {
     const node = this.node(id)
     node.wantsPump = false
@@ -360,7 +360,7 @@ export class Cluster {
     this.compacted.add(baseOffset)
   }
 
-  /** What lies below is elsewhere from now on, for readers: it is committed. */
+  /** Deletes the node's local records below `to`, as after an upload to tiered storage. They must be committed. */
   release(id: number, to: Offset): void {
     this.#accept(this.node(id), { kind: 'release', to })
   }
@@ -392,7 +392,7 @@ export class Cluster {
     assert(false, 'it never comes to rest')
   }
 
-  /** Makes the node leader: its turn comes, and everything goes through. */
+  /** Makes the node leader by firing its election timeout and letting the group settle. */
   elect(id: number): void {
     this.tick(id)
     this.settle()

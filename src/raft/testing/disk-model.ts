@@ -1,5 +1,5 @@
-// A replica's storage as the tests see it: what was accepted, what of it is synced, and what a crash leaves. One journal is
-// the only order (law R3): a crash keeps some prefix of what was accepted, at least what was synced.
+// A model of a replica's storage: what was accepted, how much of it is synced, and what survives a crash. One journal orders all
+// changes (law R3), so a crash keeps a prefix of the accepted operations that includes all synced ones.
 
 import { assert } from '../../base/assert.ts'
 import { asLocalStart, asOffset, type LeaderEpoch, type LocalStart, type Offset } from '../../base/brand.ts'
@@ -12,16 +12,16 @@ import type { BatchRef } from '../messages.ts'
 export interface TestBatch extends BatchRef {
   readonly epoch: LeaderEpoch
   readonly value: string
-  /** For compaction: of each key the newest counts. */
+  /** The compaction key. Only the newest batch of each key must be kept. */
   readonly key: number
-  /** It ends the key. */
+  /** True if the batch deletes its key. */
   readonly tombstone: boolean
 }
 
 export type JournalOp =
   | LogOp<TestBatch>
   | { readonly kind: 'hard-state'; readonly state: HardState }
-  /** The bytes below go from this disk, and stay in the log. */
+  /** Deletes the local records below `to` without moving the log start offset. */
   | { readonly kind: 'release'; readonly to: Offset }
 
 export class StoredReplica {
@@ -147,7 +147,7 @@ export class DiskModel {
     this.#pending.push(op)
   }
 
-  /** The oldest `count`; a truncation and what caused it are one record (law R1). False: there was nothing to sync. */
+  /** Syncs the oldest `count` operations. A truncation and its cause form one record (law R1). Returns false if nothing was pending. */
   sync(count: number): boolean {
     let done = 0
     while (done < this.#pending.length && (done < count || this.#pending[done - 1]?.kind === 'truncate')) {
@@ -158,14 +158,14 @@ export class DiskModel {
     return done > 0
   }
 
-  /** A crash; of what was not synced the oldest `kept` survive by luck. */
+  /** Simulates a crash in which only the oldest `kept` unsynced operations survive. */
   crash(kept: number): void {
     this.sync(kept)
     this.#pending = []
     this.accepted = this.durable.clone()
   }
 
-  /** Damage: nothing is left (law R5). */
+  /** Simulates damage that destroys the whole log (law R5). */
   wipe(hardState: HardState): void {
     this.#pending = []
     this.durable = new StoredReplica(hardState)

@@ -1,5 +1,5 @@
-// What must hold of a group after every step, whatever happens (thesis figure 3.2, and the laws). It watches the replicas
-// from outside, and knows all of them.
+// The safety invariants of a group, checked after every step (thesis figure 3.2, and the laws). The checker observes all replicas
+// from outside.
 
 import type { LeaderEpoch, NodeId, Offset } from '../../base/brand.ts'
 import { EpochTable, NO_EPOCH } from '../../base/epoch-table.ts'
@@ -19,7 +19,7 @@ export interface Watched {
   readonly id: NodeId
   readonly accepted: StoredReplica
   readonly durable: StoredReplica
-  /** It was damaged at some time. */
+  /** True if the replica has ever been damaged. */
   readonly damaged: boolean
 }
 
@@ -27,17 +27,17 @@ export class Invariants {
   readonly #voters: () => readonly Watched[]
   /** Election safety: one leader per epoch, and the entry before its epoch start. */
   readonly #leaders = new Map<LeaderEpoch, { readonly node: NodeId; readonly after: Position }>()
-  /** Log matching: an epoch's leader alone decides what lies at an offset of its epoch. */
+  /** Log matching: only an epoch's leader decides which batch is at each offset of that epoch. */
   readonly #batches = new Map<string, string>()
-  /** The greatest commit of any leader, and the log that has it. */
+  /** The highest commit position of any leader. The next fields describe the committed log. */
   #commit: Position = NOTHING
   #committedEpochs = new EpochTable()
   #committedEnd: Offset = 0 as Offset
   readonly #committed = new Map<Offset, TestBatch>()
-  /** The greatest log start that anybody asked for. */
+  /** The highest log start offset that was ever requested. */
   #deletedTo: Offset = 0 as Offset
   readonly #commits = new Map<NodeId, Position>()
-  /** What was committed when loss was accepted, until there is a leader. */
+  /** The committed log at the time when loss was accepted. It is kept until a leader is elected. */
   #beforeLoss:
     | { readonly commit: Position; readonly epochs: EpochTable; readonly batches: readonly TestBatch[] }
     | undefined
@@ -46,7 +46,7 @@ export class Invariants {
   readonly #configurations = new Map<LeaderEpoch, VoterSet>()
   /** The greatest log start that a leader has seen on a majority, and its epoch. */
   #deletionAnswered = { offset: 0 as Offset, epoch: NO_EPOCH }
-  /** How many changes of voters were committed to the end. */
+  /** The number of completed changes of voters. */
   voterChanges = 0
 
   constructor(voters: () => readonly Watched[], initialVoters: VoterSet) {
@@ -54,7 +54,10 @@ export class Invariants {
     this.#configurations.set(NO_EPOCH, initialVoters)
   }
 
-  /** Laws R7 and R10, of a replica that was just elected. Its log start is in the core, and not yet in its storage. */
+  /**
+   * Checks laws R7 and R10 for a newly elected leader. Its log start offset is read from the core, because storage does not have it
+   * yet.
+   */
   epochBegun({ id }: Watched, { term, voters, logStart }: Raft<TestBatch>): void {
     check(voters.has(id), () => `${id} begins epoch ${term} with the voters ${voters.toString()}`)
     this.#configurations.set(term, voters)
@@ -66,7 +69,7 @@ export class Invariants {
     if (offset > this.#deletionAnswered.offset) this.#deletionAnswered = { offset, epoch }
   }
 
-  /** Counted here, so that a fault of `VoterSet` does not hide itself. */
+  /** Counts the quorum independently, so that a bug in `VoterSet` cannot mask itself. */
   #isQuorum(holders: readonly Watched[], epoch: LeaderEpoch): boolean {
     const { sets } = this.#configurations.get(epoch)!
     return sets.every((set) => holders.filter(({ id }) => set.includes(id)).length > set.length / 2)
@@ -80,12 +83,12 @@ export class Invariants {
     return this.#committed
   }
 
-  /** Somebody asks the leader to delete what lies below. */
+  /** Records a request to the leader to delete the records below `to`. */
   deleted(to: Offset): void {
     if (to > this.#deletedTo) this.#deletedTo = to
   }
 
-  /** Law R10: readers may ask for all that nobody deleted, wherever the bytes of a replica begin. */
+  /** Checks that the log start offset is not above any requested deletion, regardless of the local start (law R10). */
   #checkLogStart(id: NodeId, logStart: Offset): void {
     check(
       logStart <= this.#deletedTo,
@@ -98,7 +101,7 @@ export class Invariants {
     check(other === undefined, () => `${other!.node} and ${node.id} lead epoch ${epoch}`)
     this.#leaders.set(epoch, { node: node.id, after })
     this.#beforeLoss = undefined
-    // Who wins an older epoch late lacks what later ones committed, and can commit nothing.
+    // A late winner of an older epoch may lack later commits, but cannot commit anything.
     if (epoch > this.#commit.epoch) this.#complete(node)
   }
 
@@ -111,7 +114,7 @@ export class Invariants {
     this.#batches.set(`${batch.epoch}:${batch.baseOffset}`, batch.value)
   }
 
-  /** Before the operation is accepted. */
+  /** Checks an operation before the replica's storage accepts it. */
   operation({ id, accepted }: Watched, op: JournalOp): void {
     switch (op.kind) {
       case 'start-epoch': {
@@ -147,7 +150,7 @@ export class Invariants {
           () => `${id} installs above the commit`,
         )
         this.#checkLogStart(id, op.logStart)
-        // All that is committed lies below what the log has from now on.
+        // If the install starts above everything committed, it discards nothing that a commit relies on.
         if (isBelow(this.#commit, op)) this.#commits.delete(id)
         else this.#begunAnew(id, accepted)
         return
@@ -156,7 +159,7 @@ export class Invariants {
     }
   }
 
-  /** Law R10: whoever begins its log anew is not needed for anything that is committed; a suspect counts for nothing (law R5). */
+  /** Checks that no commit depends on a replica that resets its log (law R10). A suspect counts towards no commit (law R5). */
   #begunAnew(id: NodeId, accepted: StoredReplica): void {
     const commit = this.#commit
     check(
@@ -172,7 +175,7 @@ export class Invariants {
     this.#commits.delete(id)
   }
 
-  /** Law R2, when it leaves. */
+  /** Checks a message as it is sent (law R2). */
   sent({ id, durable, accepted }: Watched, to: NodeId, message: Message<TestBatch>): void {
     const { hardState } = durable
     const voted = (candidate: NodeId): boolean => hardState.term === message.term && hardState.votedFor === candidate
@@ -212,7 +215,7 @@ export class Invariants {
     }
   }
 
-  /** A replica knows of a new commit. */
+  /** Checks a replica's new commit position. */
   commitKnown(node: Watched, commit: Position, asLeader: boolean): void {
     const { id } = node
     const known = this.#commits.get(id) ?? NOTHING
@@ -239,7 +242,7 @@ export class Invariants {
     const epochs = this.#beforeLoss?.epochs ?? this.#committedEpochs
     const end = this.#beforeLoss?.commit.offset ?? this.#committedEnd
     const [first] = epochs.entries
-    // Older than the log start of whoever committed last.
+    // The position predates the log start offset of the last leader that committed.
     if (first === undefined || position.epoch < first.epoch) return true
     return epochs.holds(position, end)
   }
@@ -271,8 +274,9 @@ export class Invariants {
   }
 
   /**
-   * Decision 0023: what the longest of these holds is not lost. They are the replicas that vote from now on, so that a leader needs all
-   * of them. Until there is one, others may take their places, and bring back what was counted as lost.
+   * Lowers the expected commit to what the longest log in `voting` holds (decision 0023). These replicas vote from now on, and a
+   * leader needs all their votes. Until one is elected, other replicas may replace them and bring back entries that were counted as
+   * lost.
    */
   lossAccepted(voting: readonly Watched[]): void {
     this.#deletionAnswered = { offset: 0 as Offset, epoch: NO_EPOCH }
@@ -295,13 +299,13 @@ export class Invariants {
     }
   }
 
-  /** A process starts anew: it knows no commit but its log start. */
+  /** Records a restart, after which the replica knows no commit beyond its log start offset. */
   restarted(id: NodeId): void {
     this.#commits.delete(id)
   }
 }
 
-/** Up to where the log goes along with the committed one. */
+/** Returns the end of the log's common prefix with the committed log. */
 function heldOf({ epochs, end }: StoredReplica, committed: EpochTable, commit: Position): Position {
   const theirs = committed.entries
   for (let i = theirs.length - 1; i >= 0; i--) {
@@ -320,7 +324,7 @@ function isBelow(position: Position, { begin, epochs }: InstallPoint): boolean {
   return position.offset <= begin && comparePositions(position, start) <= 0
 }
 
-/** The log holds the position, or once did: its start has passed it by. */
+/** Whether the log holds the position, or held it before its log start offset moved past it. */
 export function holdsSince(log: StoredReplica, position: Position): boolean {
   if (comparePositions(position, NOTHING) === 0) return true
   if (position.offset <= log.logStart) {

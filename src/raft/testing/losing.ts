@@ -1,5 +1,5 @@
-// Random schedules in which any number of replicas may be damaged, and loss is accepted where too many are (decision 0023). All are
-// asked at one time, and those that are to be whole are told later: each unless it was asked again, or is another process.
+// Accepts data loss in random schedules where any number of replicas may be damaged (decision 0023). All replicas are queried at
+// once, and the chosen ones are cleared in later steps, unless they have been queried again or have restarted.
 
 import type { LeaderEpoch } from '../../base/brand.ts'
 import { eraOf } from '../../base/era.ts'
@@ -12,10 +12,10 @@ import type { TestBatch } from './disk-model.ts'
 export class Losing {
   readonly #cluster: Cluster
   readonly #random: () => number
-  /** Who is still to be told, and the process that had answered. */
+  /** The replicas still to be cleared, each with the boot id of the process that was queried. */
   #clear: { readonly node: TestNode; readonly boot: number }[] = []
   #term = 0 as LeaderEpoch
-  /** Of the last loss. */
+  /** The era of the last accepted loss. */
   era = 0
 
   constructor(cluster: Cluster, random: () => number) {
@@ -23,12 +23,12 @@ export class Losing {
     this.#random = random
   }
 
-  /** Where nobody remembers an era, there is no history left that another could contradict. */
+  /** Whether another node remembers the current era. If none did, no history would be left to check against. */
   canSpare(node: TestNode): boolean {
     return this.#cluster.nodes.some((other) => other !== node && eraOf(other.durable.hardState.term) === this.era)
   }
 
-  /** False: there was nothing to do. */
+  /** Takes one step of accepting loss. Returns false if there was nothing to do. */
   accept(): boolean {
     const next = this.#clear.pop()
     if (next === undefined || this.#random() < 0.1) return this.#judge()
@@ -39,7 +39,7 @@ export class Losing {
     const events = eventsOfLoss(node.core, shapeOf(node), { term, nowMs })
     if (events.length === 0) return false
     this.#cluster.note(`${node.id}: what it forgot is accepted as lost`)
-    // More may have been lost since all were asked.
+    // More data may have been lost since the replicas were queried.
     this.#accepted([node, ...this.#clear.map((one) => one.node)])
     for (const event of events) this.#cluster.step(node, event as RaftEvent<TestBatch>)
     this.era = eraOf(term)

@@ -1,6 +1,6 @@
-// The network between the replicas of a test. A connection that breaks may lose what is on its way, or deliver it late;
-// otherwise messages may be reordered and delivered twice, but not lost: each side learns of a broken connection, as it
-// would of a broken TCP connection. What a process sent before its last start is not delivered to who knows the new one.
+// A model of the network between test replicas. A broken connection may lose messages in flight or deliver them late. Otherwise
+// messages may be reordered and duplicated, but not lost. As with TCP, each side learns of a broken connection. A message from a
+// previous process is not delivered to a node that already knows the new process.
 
 import type { NodeId } from '../../base/brand.ts'
 import type { Message } from '../messages.ts'
@@ -17,7 +17,7 @@ export interface Envelope {
 }
 
 interface Link {
-  /** Undefined: broken. */
+  /** The id of the current connection, or undefined if it is broken. */
   session: number | undefined
   /** The session that each side has been told to be up. */
   readonly known: Map<NodeId, number>
@@ -47,7 +47,7 @@ export class NetworkModel {
     link.session ??= ++this.#sessions
   }
 
-  /** `lost`: which of what is on its way. */
+  /** Breaks a connection. `lost` selects the in-flight messages to drop. */
   cut(a: NodeId, b: NodeId, lost: (envelope: Envelope) => boolean): void {
     this.#link(a, b).session = undefined
     this.inFlight = this.inFlight.filter((envelope) => {
@@ -56,7 +56,7 @@ export class NetworkModel {
     })
   }
 
-  /** What the node has not been told yet of its connection to the peer. */
+  /** Returns the next undelivered event about the node's connection to `peer`. */
   news(node: NodeId, peer: NodeId): 'peer-up' | 'peer-down' | undefined {
     const { session, known } = this.#link(node, peer)
     const told = known.get(node)
@@ -64,7 +64,7 @@ export class NetworkModel {
     return told === undefined && session !== undefined ? 'peer-up' : undefined
   }
 
-  /** A process that starts has been told nothing. */
+  /** Resets what a node knows about a connection, as after a restart. */
   forget(node: NodeId, peer: NodeId): void {
     this.#link(node, peer).known.delete(node)
   }
@@ -81,20 +81,20 @@ export class NetworkModel {
     return this.#link(node, peer).known.has(node)
   }
 
-  /** The session to send on; undefined: it would be lost. */
+  /** Returns the session to send on, or undefined if a message would be lost. */
   sessionFrom(node: NodeId, peer: NodeId): number | undefined {
     const { session, known } = this.#link(node, peer)
     const told = known.get(node)
     return told === undefined || told === session ? session : undefined
   }
 
-  /** Whether the receiver must be told first that an older connection is down. */
+  /** Whether the receiver must first be notified that an older connection is down. */
   outdated(node: NodeId, { from, session }: Envelope): boolean {
     const told = this.#link(node, from).known.get(node)
     return told !== undefined && told < session
   }
 
-  /** Sent by a process whose successor the receiver knows already. */
+  /** Whether the message was sent on an older connection than the one that the receiver already knows. */
   superseded(node: NodeId, { from, session }: Envelope): boolean {
     const told = this.#link(node, from).known.get(node)
     return told !== undefined && told > session

@@ -8,7 +8,7 @@ import type { Cluster } from './cluster.ts'
 import { votersOf } from './voters.ts'
 
 export class Reconfiguring {
-  /** Sets always have three voters, so that a suspect can heal. Otherwise they have any size, and nothing is damaged. */
+  /** If true, voter sets always have three members, so that a suspect can heal. If false, they have any size and no replica is damaged. */
   readonly allowsDamage: boolean
   readonly #cluster: Cluster
   readonly #random: () => number
@@ -32,7 +32,7 @@ export class Reconfiguring {
     return true
   }
 
-  /** By any record, however old. Returns the node, which is down afterwards. */
+  /** Deletes a removed replica based on a recorded configuration, even a stale one. Returns the node, which is down afterwards. */
   deleteReplica(): NodeId | undefined {
     const record = this.#pick(this.#records.slice(-4))
     if (record === undefined) return undefined

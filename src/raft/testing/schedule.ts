@@ -1,5 +1,5 @@
-// Random schedules of a group: a seed decides the number of voters, which faults there are and how often, and each step.
-// First anything may happen; then everything is healed, and the group must come to agree (liveness).
+// Random schedules for a Raft group. The seed determines the number of voters, the kinds and rates of faults, and every step. In the
+// safety phase anything may happen. In the liveness phase all faults are healed and the group must converge.
 
 import { asOffset } from '../../base/brand.ts'
 import { checkNothingComesBack, checkNothingLost, describeNode, haveAgreed } from './agreement.ts'
@@ -25,15 +25,15 @@ export interface ScheduleOptions {
   readonly steps: number
   readonly variant?: Variant
   readonly traced?: boolean
-  /** Any number of replicas may be damaged; where too many are, loss is accepted (decision 0023). */
+  /** Any number of replicas may be damaged, and loss is accepted if too many are (decision 0023). */
   readonly losses?: boolean
-  /** Replicas let go of what is committed, each by itself; nothing is compacted then. */
+  /** Replicas delete committed local data independently, as with tiered storage. This disables compaction. */
   readonly releases?: boolean
   /** The voters change among five nodes, and removed replicas are deleted. */
   readonly changes?: boolean
 }
 
-/** Throws Violation, or AssertionError from the core. Returns what happened. */
+/** Runs one schedule and returns the cluster's final state. Throws `Violation`, or `AssertionError` from the core. */
 export function runSchedule(options: ScheduleOptions): Cluster {
   const run = new Schedule(options)
   for (let i = 0; i < options.steps; i++) run.step()
@@ -41,7 +41,7 @@ export function runSchedule(options: ScheduleOptions): Cluster {
   return run.cluster
 }
 
-/** What may happen next, and how often: its weight among all. Of the faults each schedule has some. */
+/** The possible actions and their relative weights. Each schedule enables a random subset of the faults. */
 const ACTIONS = [
   ['deliver', 50, 'usual'],
   ['sync', 25, 'usual'],
@@ -69,13 +69,13 @@ const ACTIONS = [
 
 export type ActionName = (typeof ACTIONS)[number][0]
 
-/** Factors on the weights of some actions. */
+/** Multipliers for the weights of selected actions. */
 export type Focus = { readonly [K in ActionName]?: number }
 
-/** False: there was nothing to do. */
+/** Performs one step. Returns false if there was nothing to do. */
 type Action = () => boolean
 
-/** In one round of healing: more than it takes to ask about all replicas a few times, and to tell each. */
+/** The limit on loss-acceptance steps per healing round. It is enough to query all replicas a few times and clear each. */
 const ACCEPTED_MAX = 100
 
 class Schedule {
@@ -86,7 +86,7 @@ class Schedule {
   readonly #actions: { readonly weight: number; readonly act: Action }[]
   readonly #total: number
   readonly #releases: boolean
-  /** Whom a message reached last. */
+  /** The node that most recently received a message. */
   #active: TestNode | undefined
 
   constructor(options: ScheduleOptions) {
@@ -110,7 +110,7 @@ class Schedule {
 
   step(): void {
     if (this.#losses !== undefined && this.#chance(0.02) && this.#losses.accept()) return
-    // Without a leader there is little to see.
+    // Advance time more often while there is no leader, because little happens without one.
     if (this.#chance(0.1) && this.cluster.leaders().length === 0 && this.#passTime()) return
     // Each step of a change begins with a tick that is due at once.
     if (this.#changes !== undefined && this.#chance(0.3) && this.#tickDueLeader()) return
@@ -148,7 +148,7 @@ class Schedule {
     return [a + 1, b + 1]
   }
 
-  /** Faults are there or not, each by itself; the rest goes on at its own rate. */
+  /** Enables each fault independently at random, and randomizes the rate of every action. */
   #chosenActions(focus: Focus): { weight: number; act: Action }[] {
     const acts = this.#acts()
     const left = this.#releases ? 'compact' : 'release'
@@ -237,7 +237,7 @@ class Schedule {
   #passTime(): boolean {
     const due = this.cluster.nodes.filter(({ core }) => (core?.deadlineMs ?? Infinity) < Infinity)
     due.sort((a, b) => a.raft.deadlineMs - b.raft.deadlineMs)
-    // Now and then several at once: their elections meet.
+    // Sometimes tick several nodes at once, so that their elections collide.
     const at = this.#chance(0.5) ? 0 : this.#below(due.length)
     const from = this.#chance(0.3) ? 0 : at
     for (const { id } of due.slice(from, at + 1)) this.cluster.tick(id)
@@ -272,7 +272,7 @@ class Schedule {
     return true
   }
 
-  /** Some on this side, some on that. */
+  /** Splits the nodes into two random sides of a network partition. */
   #partition(): boolean {
     const { nodes, network } = this.cluster
     const here = new Set(nodes.filter(() => this.#chance(0.5)))
@@ -284,7 +284,7 @@ class Schedule {
     return here.size > 0
   }
 
-  /** Rather whoever did something just now, or leads. */
+  /** Crashes a node, preferring the one that was just active or a leader. */
   #crash(): boolean {
     const picked = this.#random()
     let node = this.#node()
@@ -310,7 +310,7 @@ class Schedule {
     return true
   }
 
-  /** Of a minority only, at any time: beyond that a group can't be saved. */
+  /** Damages a replica. At most a minority is damaged at any time, because the group could not recover from more. */
   #damage(): boolean {
     const node = this.#node()
     if (!this.#canSpare(node)) return false
@@ -320,7 +320,7 @@ class Schedule {
     return true
   }
 
-  /** The same while it runs. What it said before arrives before what it says then, as on one connection. */
+  /** Like `#damage`, on a running node. Its earlier messages are delivered first, as they would be on one connection. */
   #distrust(): boolean {
     const node = this.#node()
     if (node.core === undefined || node.core.role === 'leader' || !this.#canSpare(node)) return false
@@ -360,13 +360,13 @@ class Schedule {
     return true
   }
 
-  /** What is outlived below the commit goes, and tombstones that have nothing left to end. */
+  /** Compacts away one committed batch: a superseded value, or a tombstone that has no older value left. */
   #compact(): boolean {
     const node = this.#node()
     if (node.core === undefined) return false
     const { commit } = node.core
     const committed = node.durable.batches.filter(({ nextOffset }) => nextOffset <= commit.offset)
-    // What comes after the last of them may be cut off: then that is the last batch of its epoch.
+    // Keep the last committed batch, because a truncation after it would make it the last batch of its epoch.
     const mayGo = committed.slice(0, -1).filter(({ key, baseOffset, tombstone }) => {
       const others = committed.filter((batch) => batch.key === key)
       if (others.at(-1)!.baseOffset > baseOffset) return true
@@ -413,7 +413,7 @@ class Schedule {
       cluster.settle()
       if (haveAgreed(cluster)) {
         checkNothingLost(cluster)
-        // What a compacted log was still to get may have outlived what is left of it.
+        // Skip this check after accepted loss, because the records that superseded a compacted log's survivors may be lost.
         if ((this.#losses?.era ?? 0) === 0) checkNothingComesBack(cluster)
         return
       }

@@ -1,10 +1,10 @@
-// Schedules that break a group if a certain rule is left out: run with a sound core they end well, with the broken variant
-// in a violation. For what random schedules meet too rarely.
+// Scripted schedules for cases that random schedules reach too rarely. Each passes with the correct core, and ends in a violation
+// with a variant that omits one rule.
 
 import type { Cluster } from './cluster.ts'
 import type { TestNode } from './test-node.ts'
 
-/** Ticks and lets everything through until the node leads. */
+/** Ticks the node and settles the group until the node is leader. */
 export function lead(cluster: Cluster, id: number, except: readonly number[] = []): void {
   for (let tries = 0; tries < 10 && cluster.core(id).role !== 'leader'; tries++) {
     cluster.tick(id)
@@ -13,7 +13,7 @@ export function lead(cluster: Cluster, id: number, except: readonly number[] = [
   if (cluster.core(id).role !== 'leader') throw new Error(`${id} is not elected`)
 }
 
-/** The node is elected, and nobody hears of it but itself. */
+/** Elects the node, then drops its messages so that no other node learns of it. */
 export function leadUnheard(cluster: Cluster, id: number): void {
   for (let tries = 0; tries < 10 && cluster.core(id).role !== 'leader'; tries++) {
     cluster.tick(id)
@@ -29,7 +29,7 @@ export function leadUnheard(cluster: Cluster, id: number): void {
   cluster.sync(id)
 }
 
-/** Node 1 leads epoch 1 and everybody has that epoch's start, committed. */
+/** Makes node 1 the leader of epoch 1, with the epoch start committed on all nodes. */
 export function ledByFirst(cluster: Cluster): Cluster {
   cluster.connectAll()
   cluster.elect(1)
@@ -37,7 +37,7 @@ export function ledByFirst(cluster: Cluster): Cluster {
   return cluster
 }
 
-/** The others notice at once. */
+/** Crashes a node and notifies the others immediately. */
 export function crashSeen(cluster: Cluster, id: number): void {
   cluster.crash(id)
   for (const node of cluster.nodes) if (node.id !== id) cluster.tell(node.id, id)
@@ -67,7 +67,7 @@ export function voterRestarts(cluster: Cluster): void {
   deliverAll(cluster, { from: 3, to: 2 })
 }
 
-/** Thesis figure 3.7: what lies on a majority in an old epoch is not committed by that. */
+/** Thesis figure 3.7: an entry of an old epoch is not committed merely because a majority holds it. */
 export function figure37(cluster: Cluster): void {
   ledByFirst(cluster)
   for (const away of [3, 4, 5]) for (const id of [1, 2]) cluster.cut(id, away)
@@ -100,7 +100,7 @@ export function figure37(cluster: Cluster): void {
   lead(cluster, 5, [1, 2])
 }
 
-/** Law R2: an acknowledgement said late, and a vote that looks at the durable end alone. */
+/** Law R2: a late acknowledgement, combined with a vote that compares only the durable log end. */
 export function acknowledgedLate(cluster: Cluster): void {
   ledByFirst(cluster)
   cluster.cut(1, 3)
@@ -109,7 +109,7 @@ export function acknowledgedLate(cluster: Cluster): void {
   cluster.cut(1, 2)
   cluster.connect(1, 2)
   for (let turns = 0; turns < 2; turns++) {
-    // Node 2 takes the entry, unsynced, and is asked once more.
+    // Node 2 accepts the entry without syncing it, and is probed again.
     cluster.pump(1)
     deliverAll(cluster, { from: 1, to: 2 })
     deliverAll(cluster, { from: 2, to: 1 })
@@ -126,7 +126,7 @@ export function acknowledgedLate(cluster: Cluster): void {
   deliverAll(cluster, { from: 2, to: 3 })
 }
 
-/** Law R5: node 4 forgets a vote that it gave for epoch 2, and is taken for whole while its candidate still asks. */
+/** Law R5: node 4 forgets its vote in epoch 2, and is healed while that candidate is still collecting votes. */
 export function forgottenVote(cluster: Cluster): void {
   ledByFirst(cluster)
   const { nowMs } = cluster
@@ -150,7 +150,10 @@ export function forgottenVote(cluster: Cluster): void {
   deliverAll(cluster, { from: 3, to: 5 })
 }
 
-/** Law R5: node 2 forgets that it was a candidate in epoch 2, is one again, and a request of the first time still travels. */
+/**
+ * Law R5: node 2 forgets that it was a candidate in epoch 2 and campaigns again, while a request from its first candidacy is still in
+ * flight.
+ */
 export function forgottenCandidacy(cluster: Cluster): void {
   ledByFirst(cluster)
   const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode]
@@ -172,7 +175,7 @@ export function forgottenCandidacy(cluster: Cluster): void {
   cluster.start(2)
   cluster.connect(1, 2)
   cluster.connect(1, 3)
-  // Whole again, without the batch, which the leader then commits with node 3.
+  // Node 2 heals without the batch, which the leader then commits with node 3.
   for (let turns = 0; turns < 8; turns++) {
     cluster.pump(1, { messages: 1, batches: 0 })
     for (const envelope of cluster.network.inFlight.slice()) cluster.deliver(envelope)

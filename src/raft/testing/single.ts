@@ -1,4 +1,4 @@
-// One replica, event by event, without the others: for what whole groups show too rarely, because they make good for it.
+// A harness that drives one replica event by event, for faults that tests of whole groups rarely show because the other replicas mask them.
 
 import assert from 'node:assert/strict'
 import { asLeaderEpoch, asLocalStart, asNodeId, asOffset } from '../../base/brand.ts'
@@ -17,7 +17,7 @@ export const at = (epoch: number, offset: number): Position => ({
 })
 export const term = asLeaderEpoch
 export const NOW = 1_000
-/** What `random` gives: every candidacy is of this number. */
+/** The constant that `random` returns, so that every candidacy has the same id. */
 const HALF = 0.5
 const CANDIDACY = HALF * 2 ** 32
 
@@ -25,21 +25,24 @@ interface SingleOptions {
   readonly voters?: number
   readonly end?: number
   readonly logStart?: number
-  /** Where its bytes begin. Left out: at the log start. */
+  /** The first offset on local disk. Defaults to the log start offset. */
   readonly localStart?: number
   readonly suspect?: boolean
-  /** Another than 1 is no voter, if it is greater than their number. */
+  /** The replica's node id, 1 by default. An id above `voters` makes it a non-voter. */
   readonly self?: number
-  /** The others can be reached. */
+  /** Whether the other voters start out reachable. */
   readonly up?: boolean
 }
 
-/** Replica 1 of a group. Epoch 1 starts at 0; nothing is durable later than `sync` says. */
+/**
+ * A single replica under test, node 1 by default. Epoch 1 starts at offset 0. New state becomes durable only when the test calls
+ * `sync`.
+ */
 export class Single {
   readonly raft: Raft
   readonly candidacy = CANDIDACY
   hardState: HardState
-  /** Of its log; a test may change it at any time. */
+  /** The bounds of the local log. A test may change them at any time. */
   local: LocalBytes
 
   constructor(options: SingleOptions = {}) {
@@ -89,7 +92,7 @@ export class Single {
     return this.step({ kind: 'tick', nowMs: this.raft.deadlineMs })
   }
 
-  /** The others would vote for it; its own vote is not durable yet. */
+  /** Wins the pre-vote and becomes a candidate. Its own vote is not durable yet. */
   campaign(): void {
     this.tick()
     const reply = { kind: 'pre-vote-reply', term: term(1), forTerm: term(2), granted: true } as const
@@ -102,7 +105,7 @@ export class Single {
     return this.receive(from, { kind: 'vote-grant', term: term(2), ...fields })
   }
 
-  /** Leads epoch 2, its start is durable nowhere. */
+  /** Becomes leader of epoch 2. The epoch start is not yet durable on any replica. */
   lead(): this {
     this.campaign()
     this.sync()
@@ -113,12 +116,12 @@ export class Single {
     return this
   }
 
-  /** What there is for the follower. */
+  /** Returns the leader's next planned message to a follower. */
   next(to: number): SendPlan | undefined {
     return this.raft.nextFor(asNodeId(to), this.local)
   }
 
-  /** Sends what there is for the follower, so that its answers count. */
+  /** Marks the planned append to a follower as sent, so that the follower's responses count. */
   send(to: number): void {
     const plan = this.next(to)
     assert.ok(plan?.kind === 'append')
@@ -147,7 +150,7 @@ export const APPEND: AppendRequest<BatchRef> = {
   round: 0,
 }
 
-/** At a position that `Single` holds. */
+/** An install at a position that the default `Single` already holds. */
 export const INSTALL: InstallRequest = {
   kind: 'install',
   term: term(1),

@@ -1,4 +1,4 @@
-// One node of a group in the tests of consensus: its core, its disk, and what a variant of the protocol gets wrong on purpose.
+// One node in the Raft tests: its core and its disk, plus the hooks through which a `Variant` plants a bug.
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, type LeaderEpoch, type NodeId } from '../../base/brand.ts'
@@ -23,24 +23,24 @@ export const TIMING: RaftTiming = {
 
 export const NO_VOTE: HardState = { term: asLeaderEpoch(0), votedFor: undefined, suspect: false }
 
-/** What a broken core, or a broken driver of it, would do otherwise. */
+/** A planted bug: hooks that make a correct core, or its driver, behave like a broken one. */
 export interface Variant {
   readonly name: string
-  /** Promises are not checked as they leave: what comes of them must show. */
+  /** Disables the checks on outgoing messages, so that the bug must be detected by its consequences. */
   readonly blind?: boolean
-  /** Makes random schedules likely to meet it. */
+  /** Weights that make random schedules more likely to trigger the bug. */
   readonly focus?: Focus
   readonly voters?: number
   readonly incoming?: (node: TestNode, message: Message<TestBatch>) => Message<TestBatch>
   readonly outgoing?: (node: TestNode, to: NodeId, message: Message<TestBatch>) => Message<TestBatch>
-  /** Before it is saved. */
+  /** Called before a hard state is saved. */
   readonly hardState?: (node: TestNode, state: HardState) => void
   readonly operation?: (node: TestNode, op: JournalOp) => JournalOp
-  /** What the core is told to be durable. */
+  /** Overrides the state that is reported to the core as durable. */
   readonly durable?: (node: TestNode) => StoredReplica
   readonly damaged?: (state: HardState) => HardState
   readonly tombstone?: (state: HardState) => HardState
-  /** What the core is told instead of its log's bytes. */
+  /** Overrides the local log bounds that are passed to the core. */
   readonly local?: Partial<LocalBytes>
   readonly after?: (node: TestNode, cluster: Cluster, event: RaftEvent<TestBatch>) => void
 }
@@ -48,14 +48,14 @@ export interface Variant {
 export class TestNode {
   readonly id: NodeId
   readonly disk: DiskModel
-  /** Undefined: it is down. */
+  /** Undefined while the node is down. */
   core: Raft<TestBatch> | undefined
   boot = 0
   damaged = false
-  /** Refuses what has bytes: its disk is full. */
+  /** Simulates a full disk: the node defers appends that carry batches. */
   full = false
   wantsPump = false
-  /** For variants. */
+  /** Scratch state for variants. */
   readonly claimedVotes = new Map<LeaderEpoch, NodeId>()
   lastAck: LastAck | undefined
   candidacy = 0

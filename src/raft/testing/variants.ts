@@ -1,6 +1,6 @@
-// Broken variants of the core, to show that the invariants and the schedules find what they are for. Each alters what goes
-// in or out of a sound core as a broken one would have it. Most are found without a look at the promises themselves
-// (`blind`), by what becomes of the log alone.
+// Planted bugs, which prove that the invariants and schedules detect real faults. Each variant alters the inputs or outputs of a
+// correct core to imitate a broken one. Most are `blind`: they are detected by their effect on the log alone, without the checks on
+// outgoing messages.
 
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type NodeId, type Offset } from '../../base/brand.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
@@ -10,7 +10,7 @@ import type { Cluster } from './cluster.ts'
 import type { TestNode, Variant } from './test-node.ts'
 import type { TestBatch } from './disk-model.ts'
 
-/** Whatever return of a replica it is about. */
+/** A round number high enough to apply to any return of a suspect. */
 const ALWAYS = 2 ** 32 - 1
 
 const before = ({ accepted }: TestNode, offset: Offset): Position => {
@@ -20,7 +20,7 @@ const before = ({ accepted }: TestNode, offset: Offset): Position => {
 
 const lower = (a: Position, b: Position): Position => (comparePositions(a, b) < 0 ? a : b)
 
-/** The voter takes the candidate's log for as good as its own, or for worse. */
+/** Rewrites a vote request so that the voter finds the candidate's log up to date (`good`) or behind. */
 const judged = (
   node: TestNode,
   message: PreVoteRequest | VoteRequest,
@@ -30,14 +30,14 @@ const judged = (
 const isVote = (message: Message<TestBatch>): message is PreVoteRequest | VoteRequest =>
   message.kind === 'vote' || message.kind === 'pre-vote'
 
-/** Law R2: an acknowledgement, a vote leave before they are durable. */
+/** Violates law R2: acknowledgements and votes are sent before they are durable. */
 export const promisesBeforeSync: Variant = {
   name: 'promises before the sync',
   blind: true,
   durable: (node) => node.accepted,
 }
 
-/** Law R2: only the log counts, term and vote reach the disk some time later. */
+/** Violates law R2: votes are reported as durable but never saved. */
 export const forgetsVotes: Variant = {
   name: 'does not save votes',
   focus: { crash: 4, time: 6, transfer: 6, damage: 0, distrust: 0, append: 0.2 },
@@ -56,7 +56,7 @@ export const forgetsVotes: Variant = {
   },
 }
 
-/** Thesis 3.6.1: the longer log is not the better one. */
+/** Violates thesis 3.6.1: compares logs by length instead of by epoch first. */
 export const votesByOffset: Variant = {
   name: 'votes by offset',
   focus: { crash: 3, time: 3, partition: 3, damage: 0, distrust: 0 },
@@ -66,7 +66,7 @@ export const votesByOffset: Variant = {
     isVote(message) ? judged(node, message, message.end.offset >= node.accepted.end.offset) : message,
 }
 
-/** Thesis 3.6.2, figure 3.7. */
+/** Violates thesis 3.6.2 (figure 3.7). */
 export const commitsOldEpochs: Variant = {
   name: 'commits entries of an old epoch by counting',
   focus: { crash: 3, time: 4, partition: 4, damage: 0, distrust: 0, append: 0.5 },
@@ -85,7 +85,7 @@ export const commitsOldEpochs: Variant = {
   },
 }
 
-/** Law R9: what a follower has is not what the leader has. */
+/** Violates law R9: a follower commits entries that it has not verified against the leader. */
 export const commitsByLogEnd: Variant = {
   name: 'commits up to the log end',
   focus: { crash: 2, time: 2, partition: 3, damage: 0, distrust: 0 },
@@ -101,7 +101,7 @@ export const commitsByLogEnd: Variant = {
   },
 }
 
-/** Behind the core's back, which takes it from there. */
+/** Truncates the log directly on disk, then restarts the node so that the core picks up the change. */
 function truncateBehind(cluster: Cluster, { id, disk }: TestNode, to: Position): void {
   disk.accept({ kind: 'truncate', to })
   disk.sync(Infinity)
@@ -110,7 +110,7 @@ function truncateBehind(cluster: Cluster, { id, disk }: TestNode, to: Position):
   for (const peer of cluster.nodes) if (peer.id !== id) cluster.connect(id, peer.id)
 }
 
-/** Law R1: a message that is shorter than the log conflicts with nothing. */
+/** Violates law R1: treats an append that ends before the log end as a conflict. */
 export const truncatesAtMessageEnd: Variant = {
   name: 'truncates at the end of a message',
   focus: { damage: 0, distrust: 0, time: 3, transfer: 4 },
@@ -124,14 +124,14 @@ export const truncatesAtMessageEnd: Variant = {
   },
 }
 
-/** Law R1: epoch starts at the offset of a truncation stay, if their epochs do. */
+/** Violates law R1: a truncation also removes the starts of older epochs at its offset. */
 export const truncatesByOffset: Variant = {
   name: 'truncates by offset',
   blind: true,
   operation: (node, op) => (op.kind === 'truncate' ? { ...op, to: lower(op.to, before(node, op.to.offset)) } : op),
 }
 
-/** Law R2: what was not acknowledged when the term changed is not acknowledged any more. */
+/** Violates law R2: sends acknowledgements of an earlier term after the term has changed. */
 const late = {
   outgoing: (node, to, message) => {
     if (message.kind === 'ack') node.lastAck = { to, message }
@@ -150,7 +150,7 @@ const late = {
 
 export const acknowledgesLate: Variant = { ...late, name: 'acknowledges after a change of term' }
 
-/** The first alone is forbidden because of the second: each is safe without the other. */
+/** Combines two deviations that are each safe alone. Late acknowledgements are forbidden because of this combination. */
 export const acknowledgesLateVotesByDurableEnd: Variant = {
   ...late,
   name: 'acknowledges after a change of term, and votes by the durable end',
@@ -159,7 +159,7 @@ export const acknowledgesLateVotesByDurableEnd: Variant = {
     isVote(message) ? judged(node, message, comparePositions(message.end, node.durable.end) >= 0) : message,
 }
 
-/** Law R5: whoever lost its memory does not know it. */
+/** Violates law R5: a replica that lost its state is not marked as a suspect. */
 export const unnoticedDamage: Variant = {
   name: 'takes part after damage as if nothing had been lost',
   blind: true,
@@ -167,7 +167,7 @@ export const unnoticedDamage: Variant = {
   damaged: (state) => ({ ...state, suspect: false }),
 }
 
-/** Law R5: what a suspect replica acknowledged before must be confirmed without it. */
+/** Violates law R5: heals a suspect before the commit has been confirmed without it. */
 export const clearsAtOnce: Variant = {
   name: 'takes a suspect replica for whole at its first acknowledgement',
   focus: { crash: 2, time: 2, damage: 6 },
@@ -181,7 +181,10 @@ export const clearsAtOnce: Variant = {
   },
 }
 
-/** Law R5 as it was first worded: a majority that excludes the replica is enough. Lost votes of later epochs break it. */
+/**
+ * Violates law R5: heals a suspect once a majority confirms, without waiting for every voter. A forgotten vote in a later epoch then
+ * loses data.
+ */
 export const clearsByMajority: Variant = {
   name: 'takes a suspect replica for whole before every other voter answered',
   focus: { crash: 2, time: 3, damage: 6, transfer: 4 },
@@ -201,7 +204,7 @@ export const clearsByMajority: Variant = {
   },
 }
 
-/** Law R5: a vote is for whoever asked, whenever that was. */
+/** Violates law R5: counts a vote for any candidacy of this replica in the term. */
 export const grantsNameNoCandidacy: Variant = {
   name: 'counts votes for a candidacy that it has forgotten',
   blind: true,
@@ -212,7 +215,7 @@ export const grantsNameNoCandidacy: Variant = {
   incoming: (node, message) => (message.kind === 'vote-grant' ? { ...message, candidacy: node.candidacy } : message),
 }
 
-/** Law R10: the follower would keep what the removed tombstones ended. */
+/** Violates law R10: does not reset a follower that missed removed tombstones, so it keeps the deleted keys. */
 export const continuesAcrossTombstones: Variant = {
   name: 'continues across removed tombstones',
   focus: { compact: 30, append: 2, cut: 2, partition: 2, damage: 0, distrust: 0, 'log-start': 0 },
@@ -221,7 +224,10 @@ export const continuesAcrossTombstones: Variant = {
   local: { tombstonesRemovedBelow: asOffset(0) },
 }
 
-/** Law R10: a replica that holds what is committed is needed, whatever a late answer of its own made the leader think. */
+/**
+ * Violates law R10: resets a log that holds the `keep` position, although a commit may rely on it and the leader acted on a stale
+ * response.
+ */
 export const beginsAnewInAnyCase: Variant = {
   name: 'begins its log anew though it holds what the leader asks for',
   focus: { compact: 30, append: 2, cut: 2, partition: 2 },

@@ -1,4 +1,4 @@
-// Voters for tests: node N votes in the directory `dN`.
+// Voters for tests. Node N has the directory id `dN`.
 
 import { asNodeId } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'

@@ -21,16 +21,16 @@ export const nearestSafe = (value: bigint): number =>
 
 export interface ForeignRecord {
   readonly timestamp: bigint
-  /** By default, its index. */
+  /** Defaults to the record's index. */
   readonly offsetDelta?: number | undefined
-  /** One byte. */
+  /** The key, as a single byte. */
   readonly key: number
-  /** Negative for a null; else the value is so many zeros. */
+  /** The length of the all-zero value, or negative for a null value. */
   readonly valueBytes: number
 }
 
 export interface ForeignBatch {
-  /** At least one. */
+  /** Must not be empty. */
   readonly records: readonly ForeignRecord[]
   readonly baseOffset?: bigint
   readonly lastOffsetDelta?: number
@@ -39,7 +39,7 @@ export interface ForeignBatch {
   readonly producerId?: bigint | undefined
   readonly producerEpoch?: number
   readonly baseSequence?: number
-  /** Without the codec. */
+  /** The attribute bits other than the codec. */
   readonly attributes?: number
   readonly codec?: Codec
 }
@@ -77,7 +77,10 @@ export function foreignBatch(batch: ForeignBatch): Uint8Array {
 
 const INT32_BOUNDARIES = [-(2 ** 31), -2, -1, 0, 1, 2 ** 31 - 1]
 
-/** A batch outside any transaction, with a boundary value or its default in each field. `choices`: natural numbers, see `CHOICES`. */
+/**
+ * Describes a non-transactional batch with a boundary value or the default in each field. `choices` are natural numbers (see
+ * `CHOICES`).
+ */
 export function oddBatch(choices: readonly number[]): ForeignBatch {
   let next = 0
   const pick = <T>(values: readonly T[]): T => values[choices[next++]! % values.length]!

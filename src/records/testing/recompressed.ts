@@ -1,4 +1,4 @@
-// Test support: a batch that a test has in one codec, in another.
+// Test support: converts a batch to another compression codec.
 
 import * as header from '../batch-header.ts'
 import { sealBatch } from '../build.ts'

@@ -1,4 +1,4 @@
-// Test support: the logs of a node by itself, over a store, where every group has one voter.
+// Test support: the logs of a standalone node on a given store, where every group has one voter.
 
 import { asNodeId } from '../../base/brand.ts'
 import type { Env, Host } from '../../env/env.ts'
@@ -24,7 +24,7 @@ export function aloneOver(
   return new RaftLogHost({ node, host })
 }
 
-/** The voters of a group that the node is alone in. */
+/** Returns the voters of a group whose only voter is this node. */
 export function aloneIn(store: Store, nodeId = 1): readonly Voter[] {
   return [{ nodeId: asNodeId(nodeId), directoryId: store.directoryId }]
 }

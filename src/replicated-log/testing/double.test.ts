@@ -1,4 +1,4 @@
-// The double does to a log what a group may do.
+// Tests that the log double behaves as a real Raft group may.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -13,7 +13,7 @@ function appended(log: ReplicatedLogDouble, batch: Uint8Array) {
   return { ...result, committed: log.whenCommitted(result.end) }
 }
 
-test('the double commits by itself, or as far as it is told', async () => {
+test('the double commits automatically, or up to a given offset', async () => {
   const log = new ReplicatedLogDouble()
   const first = appended(log, opaqueBatch(2))
   assert.deepEqual(await first.committed, { kind: 'committed' })
@@ -29,7 +29,7 @@ test('the double commits by itself, or as far as it is told', async () => {
   assert.deepEqual(commits, [3, 4])
 })
 
-test('the double lets go of whole segments that are committed, where whoever observes it allows that', async () => {
+test('the double releases complete, committed segments if its observers allow it', async () => {
   const log = new ReplicatedLogDouble()
   log.autoCommit = false
   for (let i = 0; i < 6; i++) {
@@ -54,7 +54,7 @@ test('the double lets go of whole segments that are committed, where whoever obs
   stop()
 })
 
-test('the double loses leadership, is cut back, follows, and leads again', async () => {
+test('the double loses leadership, is truncated, follows, and leads again', async () => {
   const log = new ReplicatedLogDouble()
   log.autoCommit = false
   const events: string[] = []
@@ -83,7 +83,7 @@ test('the double loses leadership, is cut back, follows, and leads again', async
   assert.deepEqual(events, expected)
 })
 
-test('the double refuses, and lets waiting appends end as unknown', async () => {
+test('the double rejects appends, and ends pending ones as unknown', async () => {
   const log = new ReplicatedLogDouble()
   log.refuseWith = 'storage-full'
   assert.deepEqual(log.append(opaqueBatch(1)), { kind: 'rejected', reason: 'storage-full' })

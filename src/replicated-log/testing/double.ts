@@ -1,6 +1,6 @@
-// Test support: a replicated log in memory that a test drives. It can lag its high watermark behind the log end, lose
-// leadership, answer unknown, be cut back by a later leader, and refuse appends: whatever a real group may do to the state
-// machine above it.
+// Test support: an in-memory replicated log that a test controls. It can do whatever a real group may do to its state machine: hold
+// the high watermark behind the log end, lose leadership, report unknown outcomes, be truncated by a later leader, and reject
+// appends.
 
 import { assert } from '../../base/assert.ts'
 import {
@@ -39,7 +39,7 @@ import type {
 } from '../replicated-log.ts'
 import { MemoryLog } from '../../storage/testing/memory-log.ts'
 
-/** Throws what went wrong, so that the test sees it. */
+/** A host that throws fatal errors, so that the test sees them. */
 const throwing = {
   fatal(message: string, cause?: unknown): never {
     throw new Error(message, { cause })
@@ -49,16 +49,16 @@ const throwing = {
 export class ReplicatedLogDouble implements ReplicatedLog {
   readonly id: LogId
   voters: readonly NodeId[] = [asNodeId(1)]
-  /** True: every append commits in a later microtask. False: the test calls `commit`. */
+  /** If true, every append commits in a later microtask. If false, the test calls `commit`. */
   autoCommit = true
-  /** While set, appends are refused so. */
+  /** While set, appends are rejected with this reason. */
   refuseWith: AppendRejection | undefined
   handsOver = false
-  /** False: as before the level of formats is in force with which a replica may let go of its records. */
+  /** Set to false to simulate a feature level at which replicas cannot release local records yet. */
   releases = true
   tombstonesRemovedBelow = asOffset(0)
   tombstonesKeptFrom = asOffset(0)
-  /** What read barriers answer while leading. */
+  /** The outcome of read barriers while this log leads. */
   barrier: CommitOutcome = COMMITTED
   readonly #log = new MemoryLog()
   readonly #waiters = new CommitWaiters()
@@ -80,7 +80,7 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     return this.voters.length === 1
   }
 
-  // What the test does to the log.
+  // Test controls.
 
   /** Wins an election: a new epoch begins. `established: false` leaves its epoch start uncommitted until `commit`. */
   lead(options: { readonly established?: boolean } = {}): void {
@@ -90,19 +90,19 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     if (options.established !== false) this.commit()
   }
 
-  /** Loses an election: waiting appends end as unknown. The log stays as it is until `truncate` or `replicate`. */
+  /** Loses leadership, so that pending appends end as unknown. The log is unchanged until `truncate` or `replicate`. */
   loseLeadership(to: { readonly leader?: NodeId } = {}): void {
     const epoch = asLeaderEpoch(this.#role.epoch + 1)
     this.#setRole({ kind: 'follower', epoch, leader: to.leader })
     this.#waiters.fail('leadership-lost')
   }
 
-  /** The group lost its majority for too long: the waiting appends fail, the node stays in its role. */
+  /** Simulates a prolonged loss of quorum: pending appends end as unknown, but the role is unchanged. */
   failWaiting(reason: 'quorum-lost' | 'leadership-lost' = 'quorum-lost'): void {
     this.#waiters.fail(reason)
   }
 
-  /** As a follower: a leader of the current epoch replaces what lies above the position. */
+  /** Follower only. Truncates the log to the position, as the current leader would. */
   truncate(to: Position): void {
     assert(this.#role.kind === 'follower', 'a leader never truncates its log')
     assert(comparePositions(to, this.#committed) >= 0, 'committed entries are never truncated')
@@ -110,7 +110,10 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     this.#observers.notify((observer) => observer.onTruncated?.(to))
   }
 
-  /** As a follower: the leader has no tombstones below, and has this log begin anew (law R10). Nothing is committed any more. */
+  /**
+   * Follower only. Resets the log, as a leader does that has removed the tombstones below this offset (law R10). The commit is reset
+   * too.
+   */
   beginAnew(tombstonesRemovedBelow: Offset): void {
     assert(this.#role.kind === 'follower', 'a leader never begins its log anew')
     const { logStart, epochs } = this.#log
@@ -123,7 +126,7 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     this.#observers.notify((observer) => observer.onLogStartChanged?.(logStart))
   }
 
-  /** As a follower: takes batches from a leader, offsets and epoch already stamped. Not committed. */
+  /** Follower only. Appends a leader's batches, already stamped with offsets and epoch, without committing them. */
   replicate(batches: Uint8Array, epoch: LeaderEpoch): void {
     assert(this.#role.kind === 'follower', 'a leader takes no entries')
     if (epoch > this.#log.end.epoch) this.#log.startEpoch(epoch)
@@ -132,7 +135,7 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     this.#observers.notify((observer) => observer.onReplicated?.(batches, baseOffset))
   }
 
-  /** Moves the commit to the offset (the log end by default) and tells everyone. */
+  /** Advances the commit to the offset (the log end by default), and notifies observers and waiters. */
   commit(upTo: Offset = this.#log.end.offset): void {
     const position = { epoch: this.#log.epochs.last, offset: upTo }
     assert(this.#log.epochs.holds(position, this.#log.end.offset), `commit of ${upTo} not held`)
@@ -147,12 +150,12 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     this.#waiters.advance(position)
   }
 
-  /** Seals the active segment: the next one begins there. */
+  /** Seals the active segment, so that the next one begins at this offset. */
   roll(at: Offset = this.#log.end.offset): void {
     this.#log.roll(at)
   }
 
-  /** As before a leader's log start moves here. */
+  /** Calls the observers' `beforeLogStart`, as a real log does before its log start advances. */
   beforeLogStart(logStart: Offset): Promise<void> | undefined {
     return this.#observers.ask((observer) => observer.beforeLogStart?.(logStart))
   }
@@ -169,7 +172,7 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     this.#observers.notify((observer) => observer.onRoleChanged?.(role))
   }
 
-  // The replicated log.
+  // The `ReplicatedLog` implementation.
 
   get role(): Role {
     return this.#role
@@ -207,7 +210,7 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     return this.#log.txnIndex
   }
 
-  /** It is the only replica. */
+  /** The double has no followers. */
   followerEnd(): undefined {
     return undefined
   }
@@ -267,7 +270,7 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     return this.#log.read(request)
   }
 
-  /** It has no sealed segments. */
+  /** The double has no sealed segments to rewrite. */
   rewriteSegments(): Promise<undefined> {
     return Promise.resolve(undefined)
   }
@@ -283,7 +286,7 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     return Promise.resolve(COMMITTED)
   }
 
-  /** Whoever observes it has kept what it must know; otherwise as of a log that goes its own way. */
+  /** Behaves like a real log's `release`, but assumes that the observers have already saved their state. */
   release(to: Offset): Promise<boolean> {
     const allowed = this.releases && this.#observers.allowRelease
     return Promise.resolve(allowed && this.#log.release(minOf(to, this.#committed.offset)))
@@ -296,18 +299,18 @@ export class ReplicatedLogDouble implements ReplicatedLog {
 
 const minOf = (a: Offset, b: Offset): Offset => (a < b ? a : b)
 
-/** A host of doubles: every log leads at once, and the test reaches it by id. */
+/** A `LogHost` of log doubles. Every log leads at once, and the test can look it up by id. */
 export class LogHostDouble implements LogHost {
   readonly nodeId: NodeId
-  /** As of a node that was not registered when the topics were created. */
+  /** Empty by default, like a node that was not registered when the topics were created. */
   directoryId = ''
   formatLevel = KNOWN_LEVELS.max
   storageFull = false
   peerStorageFull = false
   leaves = false
-  /** Given to each log that is opened. */
+  /** The `autoCommit` setting for each log that is opened. */
   autoCommit = true
-  /** What each open waits for: a disk that does not answer. */
+  /** Every `open` waits for this promise, so that a test can simulate a stalled disk. */
   opening: Promise<void> = Promise.resolve()
   readonly doubles = new Map<LogId, ReplicatedLogDouble>()
   readonly configured = new Map<LogId, LogSpec['config']>()

@@ -1,4 +1,4 @@
-// The bytes of a batched frame's entries, and the look-up of their groups.
+// Tests the encoding of a batched frame's entries, and the lookup of their groups.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -74,7 +74,7 @@ test('an entry with the offset -1 is refused', () => {
   assert.throws(() => readEntry(ACK.slice().fill(0xff, -8), 0), /has the offset -1 /)
 })
 
-test('an append is no entry if it is a probe, or has a position of an earlier term', () => {
+test('an append is not batched if it is a probe or has a position of an earlier term', () => {
   const offsets = { from: asOffset(8), below: asOffset(9) }
   const plan = { kind: 'append', prev: at(7, 8), starts: [], probe: false, ...offsets } as const
   const fields = { ...COMMON, commit: at(7, 8) }
@@ -84,7 +84,7 @@ test('an append is no entry if it is a probe, or has a position of an earlier te
   assert.ok(!isSteadyAppend(plan, { ...fields, commit: at(6, 8) }))
 })
 
-test('the index finds a group by its whole id, also where hashes collide', () => {
+test('the index finds a group by its full id, even if hashes collide', () => {
   for (const [id, colliding] of [
     ['declinate', 'macallums'],
     ['costarring', 'liquid'],

@@ -18,7 +18,7 @@ const APPEND = 1
 const ACK = 2
 
 const KEY_AT = 2
-// From the end of the group id.
+// Field offsets, relative to the end of the group id.
 const ROUND_AT = 4
 const LOG_START_AT = 8
 const FIRST_AT = 16
@@ -34,7 +34,7 @@ export const isSteadyAppend = (plan: AppendPlan, { term, commit }: AppendFields)
 export const isSteadyAck = ({ term, durable, suspect, begunBelow }: AppendAck): boolean =>
   durable.epoch === term && !suspect && begunBelow === 0
 
-/** `key`: the group id in UTF-8. */
+/** The encoded size of an acknowledgement. `key` is the group id in UTF-8. */
 export const ackBytes = (key: Uint8Array): number => KEY_AT + key.length + FIELDS_BYTES
 
 export const appendBytes = (key: Uint8Array, batchBytes: number): number => ackBytes(key) + LENGTH_BYTES + batchBytes
@@ -45,7 +45,7 @@ export function putAck(space: EntrySpace, key: Uint8Array, ack: AppendAck): void
   putInt64(space.bytes, at + SECOND_AT, ack.accepted.offset)
 }
 
-/** Whole record batches that follow the offset `from`. */
+/** Consecutive complete record batches that start at the offset `from`. */
 export interface BatchRun {
   readonly from: Offset
   readonly chunks: readonly Uint8Array[]
@@ -65,7 +65,7 @@ export function putAppend(space: EntrySpace, key: Uint8Array, fields: AppendFiel
   }
 }
 
-/** Returns the end of the group id. */
+/** Writes the fields common to both entry types, and returns the position after the group id. */
 function putHead(
   { bytes, at }: EntrySpace,
   type: number,
@@ -83,7 +83,7 @@ function putHead(
 }
 
 export interface FrameEntry {
-  /** Where the group id lies in the frame. */
+  /** The position of the group id in the frame. */
   readonly keyAt: number
   readonly keyEnd: number
   /** Where the next entry begins. */

@@ -6,7 +6,7 @@ import type { Position } from '../../base/position.ts'
 import type { AppendPlan } from '../leader/append-frame.ts'
 import type { BatchRun } from './entry-codec.ts'
 
-/** A larger run is cheaper as a frame of its own, which is not copied and is checksummed once for all followers. */
+/** A larger run is cheaper in its own frame, which is not copied and is checksummed once for all followers. */
 const RUN_BYTES_MAX = 32 << 10
 
 export class FreshBatches implements BatchRun {
@@ -22,14 +22,14 @@ export class FreshBatches implements BatchRun {
     this.end = end
   }
 
-  /** The next append of the same epoch. */
+  /** Adds the next append of the same epoch. */
   add(batches: Uint8Array, end: Position): void {
     this.chunks.push(batches)
     this.bytes += batches.length
     this.end = end
   }
 
-  /** Whether these are exactly the planned batches, and few enough to copy. */
+  /** Whether these are exactly the planned batches, and small enough to copy. */
   carryOut({ from, below }: AppendPlan): boolean {
     return from === this.from && below === this.end.offset && this.bytes <= RUN_BYTES_MAX
   }

@@ -1,12 +1,12 @@
-// Finds a group by the bytes of its id inside a frame, without making a string of them. Handles that two nodes negotiate would be a
-// little shorter, but a stale handle would put one partition's records into another.
+// Finds a group by the bytes of its id inside a frame, without allocating a string. Negotiated handles would be slightly shorter, but
+// a stale handle could put one partition's records into another.
 
 interface Keyed {
   /** The group id in UTF-8. */
   readonly key: Uint8Array
 }
 
-/** A cache: of two groups whose ids have the same hash, it holds one. */
+/** A cache, not a complete index: if two group ids have the same hash, it holds only one of them. */
 export class GroupIndex<G extends Keyed> {
   readonly #byHash = new Map<number, G>()
 

@@ -3,7 +3,7 @@
 
 import type { Clock } from '../../env/env.ts'
 
-/** An idle bucket saves up the bytes of this interval. */
+/** An idle bucket accumulates at most this interval's worth of bytes. */
 const BURST_MS = 100
 const GRANT_BYTES_MIN = 1024
 

@@ -1,4 +1,4 @@
-// The bytes of the RPCs that moving replicas use. Released nodes send and expect exactly these, so they never change.
+// Tests the wire format of the RPCs used by replica reassignment. Released nodes send and expect exactly these bytes, so they never change.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -17,11 +17,11 @@ import { ByteRateLimiter } from './byte-rate-limiter.ts'
 
 const IDLE = { windowBytes: 16 << 20, appendBytes: 1 << 20 }
 const BUSY = { windowBytes: 1 << 20, appendBytes: 256 << 10 }
-/** The node counts as busy for this long after it saw that a producer had written. */
+/** The node counts as busy for this long after a producer's write was seen. */
 const BUSY_MS = 200
 const POLL_MS = 10
 const CREDIT_BYTES_MAX = 8 << 20
-/** Unused credit lapses, or it would outlast a lowered rate. */
+/** Unused credit expires, so that it cannot outlast a lowered rate. */
 const CREDIT_LIFETIME_MS = 200
 const CREDIT_TIMEOUT_MS = 1_000
 
@@ -30,7 +30,10 @@ const byteCount = binaryBody(
   (writer, bytes) => writer.uint32(bytes),
 )
 
-/** To a throttled follower's node. The request is the sender's overdraft, the response its credit; 0 means "ask again later". */
+/**
+ * Requests credit from a throttled follower's node. The request is the sender's overdraft, and the response its credit (0: retry
+ * later).
+ */
 export const CATCH_UP_CREDIT_RPC = defineRpc({
   name: 'CATCH_UP_CREDIT',
   since: Level.MEMBERSHIP,
@@ -38,11 +41,11 @@ export const CATCH_UP_CREDIT_RPC = defineRpc({
   response: byteCount,
 })
 
-/** Which rates apply to a replica. Kafka's two follow `leader.` and `follower.replication.throttled.replicas`. */
+/** Which rate limits apply to a replica. `leader` and `follower` follow Kafka's `leader.` and `follower.replication.throttled.replicas`. */
 export interface ThrottledSides {
   readonly leader: boolean
   readonly follower: boolean
-  /** The replica is a learner. */
+  /** True for a learner, to which the reassignment rate applies. */
   readonly reassignment?: boolean
 }
 
@@ -54,19 +57,19 @@ export interface ThrottleConfig {
   sidesOf(log: LogId, follower: NodeId): ThrottledSides
 }
 
-/** The right to send one append. */
+/** Permission from the throttle to send one append. */
 export interface Permit {
   readonly maxBytes: number
-  /** A single batch may exceed `maxBytes`. */
+  /** Reports the bytes actually sent. A single batch may exceed `maxBytes`. */
   sent(bytes: number): void
-  /** The append was acknowledged, is lost, or was never sent. Idempotent. */
+  /** Call this when the append was acknowledged, lost or never sent. Idempotent. */
   release(): void
 }
 
 export interface CatchUpThrottleOptions {
   readonly env: { readonly clock: Clock; readonly timers: Timers }
   readonly calls: RpcTransport
-  /** Whether the node's build answers requests for credit. */
+  /** Whether the node's build supports the credit RPC. */
   readonly grantsCredit: (node: NodeId) => boolean
   readonly failed: (what: string, error: unknown) => void
 }
@@ -81,7 +84,7 @@ interface Turn {
 interface Receiver {
   readonly nodeId: NodeId
   inFlightBytes: number
-  /** Negative: an overdraft, which the next request reports. */
+  /** A negative value is an overdraft, which the next request reports. */
   creditBytes: number
   creditUntilMs: number
   isAskingForCredit: boolean
@@ -97,7 +100,7 @@ export class CatchUpThrottle {
   readonly #toLearners: ByteRateLimiter
   readonly #incoming: ByteRateLimiter
   readonly #receivers = new Map<NodeId, Receiver>()
-  /** The waiter that is being served, which may pass the queue once. */
+  /** The waiter that is being served, which may bypass the queue once. */
   #turn: Turn | undefined
   #busyUntilMs = -Infinity
   #sentBytes = 0
@@ -118,12 +121,12 @@ export class CatchUpThrottle {
     })
   }
 
-  /** Since the process started. */
+  /** The total since the process started. */
   get sentBytes(): number {
     return this.#sentBytes
   }
 
-  /** Undefined: not now; `retry` is called when it is this caller's turn. A caller passes the same function for the same node. */
+  /** Returns a permit, or undefined and calls `retry` when it is this caller's turn. A caller must reuse one `retry` function per node. */
   acquire(to: NodeId, sides: ThrottledSides, retry: Waiter): Permit | undefined {
     const receiver = this.#receiver(to)
     const turn = this.#turn?.waiter === retry ? this.#turn : undefined
@@ -233,7 +236,7 @@ export class CatchUpThrottle {
     })
   }
 
-  /** Rates refill with time, which no event announces. */
+  /** Polls the waiters, because rate limits refill over time without any event. */
   #poll(): void {
     if (this.#closed) return
     this.#polling ??= this.#options.env.timers.after(POLL_MS, () => {
@@ -252,7 +255,7 @@ export class CatchUpThrottle {
     }
   }
 
-  /** True if a waiter got a permit. One that is refused keeps its place; one that asks for nothing leaves the queue. */
+  /** Returns true if a waiter got a permit. A refused waiter keeps its place, and one that requests nothing leaves the queue. */
   #serveQueue(receiver: Receiver): boolean {
     const { waiters } = receiver
     let hasGranted = false

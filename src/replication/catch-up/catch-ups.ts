@@ -36,7 +36,7 @@ export const CATCH_UPS_RPC = defineRpc({
 
 export interface CatchUpsOptions {
   readonly calls: RpcTransport
-  /** The other nodes that are up and know the RPC. */
+  /** The other nodes that are up and support the RPC. */
   readonly peers: () => readonly NodeId[]
   readonly local: () => readonly CatchUp[]
 }
@@ -49,7 +49,7 @@ export class CatchUps {
     CATCH_UPS_RPC.serve(options.calls, () => options.local())
   }
 
-  /** The learners of a leader that does not respond are missing. */
+  /** Lists all learners in the cluster, except those of leaders that do not respond. */
   async describe(): Promise<readonly CatchUp[]> {
     const { calls, peers, local } = this.#options
     const remote = await Promise.all(peers().map((peer) => CATCH_UPS_RPC.tryCall(calls, peer, null, TIMEOUT_MS)))
@@ -65,7 +65,7 @@ export interface CopiedBytes {
   readonly countedFrom: Offset
 }
 
-/** Of a learner whose log ends at `end`; exact at the start of a segment. */
+/** Estimates the copied bytes of a learner whose log ends at `end`. Exact at the start of a segment. */
 export function estimatedCopy(segments: readonly SegmentInfo[], end: Offset): CopiedBytes {
   const segment = segments.findLast(({ baseOffset }) => baseOffset <= end)
   if (segment === undefined) return { baseOffset: end, bytes: 0, countedFrom: end }
@@ -73,7 +73,7 @@ export function estimatedCopy(segments: readonly SegmentInfo[], end: Offset): Co
   return { baseOffset: segment.baseOffset, bytes, countedFrom: end }
 }
 
-/** After the learner has acknowledged further bytes, up to the offset `end`. */
+/** Returns the updated count after the learner has acknowledged further bytes, up to the offset `end`. */
 export function withCopied(
   copied: CopiedBytes,
   segments: readonly SegmentInfo[],
@@ -83,7 +83,7 @@ export function withCopied(
   return { ...copied, baseOffset, bytes: baseOffset === copied.baseOffset ? copied.bytes + bytes : bytes }
 }
 
-/** Within a segment, records are taken to be of equal size, unless `copied` has counted that segment's bytes. */
+/** Estimates the log's bytes above `from`. Records in a segment are assumed equal in size, unless `copied` has counted that segment. */
 export function bytesAbove(segments: readonly SegmentInfo[], from: Offset, copied?: CopiedBytes): number {
   let sum = 0
   for (const { baseOffset, endOffset, bytes } of segments) {

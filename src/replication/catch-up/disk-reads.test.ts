@@ -1,10 +1,10 @@
-// How many reads for replicas that are behind run at once, and which of them goes first.
+// Tests the concurrency limit and the order of catch-up reads.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DiskReads } from './disk-reads.ts'
 
-test('two run at once, the one furthest behind is next, and one that fails makes room too', async () => {
+test('two reads run at once, the replica furthest behind is next, and a failed read frees its slot', async () => {
   const reads = new DiskReads()
   const begun: number[] = []
   const ends = new Map<number, { end: () => void; fail: () => void }>()
@@ -30,7 +30,7 @@ test('two run at once, the one furthest behind is next, and one that fails makes
   assert.equal((await settled).filter(({ status }) => status === 'fulfilled').length, 4)
 })
 
-test('one that lacks little does not wait until all others have caught up', async () => {
+test('a replica with little lag does not wait until all others have caught up', async () => {
   const reads = new DiskReads()
   let others = 0
   let isDone = false

@@ -1,6 +1,6 @@
-// Reads of the disk for replicas that are behind: few at a time, so that catching up never crowds out commits, and the one
-// that is furthest behind first. Now and then the one that has waited longest: those that are far behind come again and again, and
-// a log that lacks little would wait for all of them.
+// Schedules disk reads for lagging replicas. Only a few run at a time, so that catch-up never starves commits, and the replica
+// furthest behind goes first. Periodically the longest waiter goes first instead, because replicas far behind keep coming back and
+// would starve one with little lag.
 
 const CONCURRENT_MAX = 2
 const LONGEST_WAITING_EVERY = 4
@@ -12,11 +12,11 @@ interface Waiting {
 
 export class DiskReads {
   #running = 0
-  /** Times that one of several was chosen. */
+  /** The number of choices made between several waiting reads. */
   #chosen = 0
   readonly #waiting: Waiting[] = []
 
-  /** Runs `read` when there is room. `behindBytes`: how far the replica is behind, in any one unit. */
+  /** Runs `read` when a slot is free. `behindBytes` is the replica's lag, in any consistent unit. */
   run<T>(behindBytes: number, read: () => Promise<T>): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       this.#waiting.push({ behindBytes, start: () => read().then(resolve, reject) })
@@ -35,7 +35,7 @@ export class DiskReads {
     }
   }
 
-  /** The index of the next. */
+  /** Returns the index of the read to run next. */
   #choose(): number {
     if (this.#waiting.length > 1 && ++this.#chosen % LONGEST_WAITING_EVERY === 0) return 0
     let most = 0

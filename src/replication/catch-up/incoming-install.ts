@@ -1,5 +1,5 @@
-// A follower's side of an install that brings a snapshot (law R10): gathers the pieces, which come in order on one lane, and
-// makes the whole durable before anything of the install counts, and so before anything above is acknowledged.
+// The follower's side of a snapshot install (law R10). It collects the chunks, which arrive in order on one lane, and makes the
+// snapshot durable before the install is applied, and so before any later record is acknowledged.
 
 import type { LeaderEpoch, NodeId } from '../../base/brand.ts'
 import { comparePositions } from '../../base/position.ts'
@@ -17,9 +17,9 @@ interface Gathering {
 export interface IncomingInstallOptions {
   readonly node: Pick<GroupNode, 'failed'>
   readonly stored: StoredLog
-  /** The snapshot is durable: the install may be carried out. */
+  /** Called once the snapshot is durable, to apply the install. */
   readonly install: (from: NodeId, message: InstallRequest) => void
-  /** It could not be made durable now. */
+  /** Called if the snapshot could not be made durable. */
   readonly refuse: (from: NodeId, term: LeaderEpoch) => void
 }
 
@@ -42,7 +42,7 @@ export class IncomingInstall {
     adopted.catch((error: unknown) => node.failed(`the snapshot of ${stored.id}`, error))
   }
 
-  /** The whole snapshot, with its last piece. Undefined: more is to come, or it continues nothing that is being gathered. */
+  /** Adds a chunk, and returns the snapshot if it is now complete. A chunk that does not continue the current snapshot discards it. */
   #take(from: NodeId, message: InstallRequest, piece: Uint8Array): Uint8Array | undefined {
     const part = message.snapshot
     if (part === undefined) return undefined
@@ -52,7 +52,7 @@ export class IncomingInstall {
       this.#gathering = undefined
       return undefined
     }
-    // The frame's buffer is used again.
+    // Copy the chunk, because the frame's buffer is reused.
     gathering.pieces.push(piece.slice())
     gathering.bytes += piece.length
     if (gathering.bytes < part.totalBytes) return undefined
@@ -60,7 +60,7 @@ export class IncomingInstall {
     return Buffer.concat(gathering.pieces)
   }
 
-  /** The connection to the leader has ended, and what was to come is lost. */
+  /** Discards a partial snapshot from this leader, whose connection has ended. */
   forget(from: NodeId): void {
     if (this.#gathering?.from === from) this.#gathering = undefined
   }

@@ -1,4 +1,4 @@
-// Installs that bring a snapshot, from both sides: its pieces, what is gathered of them, and when it counts (law R10).
+// Tests snapshot installs from both sides: chunking, reassembly, and when the install takes effect (law R10).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -21,7 +21,7 @@ interface Piece extends Partial<Omit<InstallRequest, 'snapshot'>> {
   readonly snapshot?: Partial<SnapshotPart>
 }
 
-/** A snapshot of four bytes, as of (2, 45), for a log that begins at 40. */
+/** Delivers a chunk of a four-byte snapshot at (2, 45), for a log that begins at 40. */
 function receive(group: LoneGroup, text: string, { sender = 2, snapshot, ...other }: Piece): void {
   const message: InstallRequest = {
     kind: 'install',
@@ -39,7 +39,7 @@ function receive(group: LoneGroup, text: string, { sender = 2, snapshot, ...othe
 
 const REST = { snapshot: { from: 2 } }
 
-test('the snapshot of an install is durable before anything of the install counts', async () => {
+test('a snapshot is durable before its install takes effect', async () => {
   const group = new LoneGroup()
   group.takeTrace()
   receive(group, 'ab', {})
@@ -67,7 +67,7 @@ const BROKEN: Readonly<Record<string, Piece>> = {
   'another place': { snapshot: { from: 1 } },
 }
 for (const [what, piece] of Object.entries(BROKEN)) {
-  test(`a piece of ${what} continues nothing; the snapshot is gathered anew from its beginning`, () => {
+  test(`a chunk of ${what} is discarded, and the snapshot is collected again from its start`, () => {
     const group = new LoneGroup()
     receive(group, 'ab', {})
     receive(group, piece.text ?? 'cd', piece)
@@ -80,7 +80,7 @@ for (const [what, piece] of Object.entries(BROKEN)) {
   })
 }
 
-test('what was gathered from a leader whose connection ended is gone; the end of another is no matter', () => {
+test('a partial snapshot is discarded when its leader disconnects, but not when another node does', () => {
   const group = new LoneGroup()
   receive(group, 'ab', {})
   group.goesDown(3)
@@ -93,7 +93,7 @@ test('what was gathered from a leader whose connection ended is gone; the end of
   assert.equal(group.log.adopted, undefined)
 })
 
-test('a snapshot that finds no room is refused, and nothing of its install is taken', async () => {
+test('a snapshot that does not fit on disk is refused, and its install has no effect', async () => {
   const group = new LoneGroup()
   receive(group, 'abcd', {})
   group.log.adopted!(false)
@@ -104,7 +104,7 @@ test('a snapshot that finds no room is refused, and nothing of its install is ta
 
 const ABOVE = { logStart: asOffset(10), epochs: [{ epoch: term(2), start: asOffset(5) }] }
 
-test('a log may begin above its log start, in a directory that says so', async () => {
+test('a log may begin above its log start, in a directory whose feature level allows it', async () => {
   const group = new LoneGroup()
   group.takeTrace()
   receive(group, 'abcd', ABOVE)
@@ -120,7 +120,7 @@ test('a log may begin above its log start, in a directory that says so', async (
   assert.ok(older.log.adopted !== undefined)
 })
 
-test('R5: where the leader has let go of what is damaged here, this replica does too, and keeps the rest', async () => {
+test('R5: if the leader has released a range that is damaged here, this replica releases it too and keeps the rest', async () => {
   const cases = [
     [2, 4, 4],
     [2, 6, 5],
@@ -144,7 +144,7 @@ test('R5: where the leader has let go of what is damaged here, this replica does
   }
 })
 
-test('a replica that lost its snapshot does not campaign until it has that of its leader', async () => {
+test("a replica that lost its snapshot does not campaign until it has its leader's", async () => {
   const group = new LoneGroup()
   group.takeTrace()
   assert.ok(group.group.needSnapshot())
@@ -160,13 +160,13 @@ test('a replica that lost its snapshot does not campaign until it has that of it
   assert.deepEqual(group.takeKinds(), ['pre-vote to 2', 'pre-vote to 3'])
 })
 
-test('a sole voter that lost its snapshot has nobody to get one from', () => {
+test('a sole voter that lost its snapshot cannot get another', () => {
   const group = new LoneGroup({ voters: 1, up: [] })
   assert.equal(group.group.needSnapshot(), false)
   assert.equal(group.group.needsSnapshot, false)
 })
 
-test('a group that was closed meanwhile takes nothing of an install', async () => {
+test('a group that was closed meanwhile ignores the install', async () => {
   const group = new LoneGroup()
   receive(group, 'abcd', {})
   group.group.close()
@@ -178,7 +178,7 @@ test('a group that was closed meanwhile takes nothing of an install', async () =
 
 // The leader
 
-/** What went to node 3 since the last call, with the bytes of its snapshot. */
+/** Returns the messages sent to node 3 since the last call, with their snapshot bytes. */
 const takeSent = (group: LoneGroup): string[] =>
   group
     .takeSent()
@@ -190,7 +190,7 @@ const takeSent = (group: LoneGroup): string[] =>
       return `${snapshot.at.offset}: ${snapshot.from} + ${bytes.length} of ${snapshot.totalBytes}`
     })
 
-/** Leads, established at 12; its log starts at 4, and node 3 has nothing. */
+/** A leader established at offset 12, whose log starts at 4. Node 3 is empty. */
 function leading(): LoneGroup {
   const group = new LoneGroup({ end: 12 }).established()
   void group.group.advanceLogStart(asOffset(4))
@@ -203,14 +203,14 @@ function leading(): LoneGroup {
   return group
 }
 
-/** Node 3's answer to what it was asked. */
+/** Node 3 replies to the probe that its log is empty. */
 function hasNothing(group: LoneGroup): void {
   const [prev, end] = [at(2, 12), at(-1, 0)]
   const mismatch = { kind: 'mismatch', term: term(2), prev, end, epochs: [] } as const
   group.receive(3, { ...mismatch, logStart: asOffset(0) })
 }
 
-/** Looks for a snapshot, then sends what it found. */
+/** Pumps the group until it has looked up a snapshot and sent it. */
 async function pumped(group: LoneGroup): Promise<string[]> {
   group.group.pump()
   await nextTurns(3)
@@ -220,7 +220,7 @@ async function pumped(group: LoneGroup): Promise<string[]> {
 
 const snapshot = (offset: number, bytes = 4, epoch = 1) => ({ at: at(epoch, offset), bytes: new Uint8Array(bytes) })
 
-test('a follower that begins at the log start is sent the snapshot in pieces, once it was found', async () => {
+test('a follower that begins at the log start is sent the snapshot in chunks, once it is found', async () => {
   const group = leading()
   group.log.saved.push(snapshot(8, 600 * 1024))
   group.group.pump()
@@ -237,7 +237,7 @@ test('a follower that begins at the log start is sent the snapshot in pieces, on
   assert.deepEqual(await pumped(group), [])
 })
 
-test('what the connection does not take of a snapshot is sent once it does', async () => {
+test('snapshot chunks that the connection refuses are sent after it drains', async () => {
   const group = leading()
   group.log.saved.push(snapshot(8, 600 * 1024))
   let room = 1
@@ -248,7 +248,7 @@ test('what the connection does not take of a snapshot is sent once it does', asy
   assert.deepEqual(takeSent(group).length, 2)
 })
 
-test('of several the newest that is committed is sent, and one that is damaged is passed over', async () => {
+test('the newest committed snapshot is sent, and a damaged one is skipped', async () => {
   const group = leading()
   group.log.saved.push(snapshot(3), snapshot(5), snapshot(9), snapshot(14, 4, 2))
   assert.deepEqual(await pumped(group), ['9: 0 + 4 of 4'])
@@ -257,13 +257,13 @@ test('of several the newest that is committed is sent, and one that is damaged i
   assert.deepEqual(await pumped(damaged), ['5: 0 + 4 of 4'])
 })
 
-test('where none is known to be committed yet the oldest is sent: the log start moved by it', async () => {
+test('if no snapshot is known to be committed yet, the oldest is sent, because it allowed the log start to move', async () => {
   const group = leading()
   group.log.saved.push(snapshot(14, 4, 2), snapshot(16, 4, 2))
   assert.deepEqual(await pumped(group), ['14: 0 + 4 of 4'])
 })
 
-test('where the bytes of the leader begin above its log start, a build that knows of no such log is left alone', async () => {
+test("if the leader's local start is above its log start, a build without support for that is deferred", async () => {
   const group = leading()
   group.log.release(asOffset(7))
   group.log.saved.push(snapshot(8))
@@ -297,7 +297,7 @@ test('a snapshot with transactions is withheld from an earlier build until that 
   assert.deepEqual(await pumped(group), ['8: 0 + 4 of 4'])
 })
 
-test('a log that begins at 0 has nothing below it: no snapshot is looked for', () => {
+test('no snapshot is looked up for a log that begins at 0', () => {
   const group = new LoneGroup({ end: 12 }).established()
   group.log.saved.push(snapshot(8))
   group.log.tombstonesRemovedBelow = asOffset(8)
@@ -310,7 +310,7 @@ test('a log that begins at 0 has nothing below it: no snapshot is looked for', (
   assert.deepEqual(takeSent(group), ['install'])
 })
 
-test('where there is none, and none to come, the log begins without; where one will come, the follower waits for it', async () => {
+test('a follower waits for a snapshot that is coming, and otherwise begins without one', async () => {
   const group = leading()
   group.log.saved.push(snapshot(3))
   assert.deepEqual(await pumped(group), ['install'])
@@ -329,7 +329,7 @@ test('where there is none, and none to come, the log begins without; where one w
   assert.deepEqual(await pumped(waiting), ['8: 0 + 4 of 4'])
 })
 
-test('a follower that is gone, and one whose leader is none any more, is sent nothing of what was looked for', async () => {
+test('a snapshot is not sent if the follower went down or the leadership ended during the lookup', async () => {
   const gone = leading()
   gone.log.saved.push(snapshot(8))
   gone.group.pump()
@@ -357,7 +357,7 @@ test('a log start that moves meanwhile is sent with the snapshot that covers it'
   assert.deepEqual(await pumped(group), ['11: 0 + 4 of 4'])
 })
 
-test('a follower that lost its snapshot is sent one, and goes on with its log; only by the leader', async () => {
+test('only the leader sends a snapshot to a follower that lost its own, and the follower keeps its log', async () => {
   const group = new LoneGroup({ end: 12 }).established()
   void group.group.advanceLogStart(asOffset(4))
   group.log.saved.push(snapshot(8))
@@ -378,7 +378,7 @@ test('a follower that lost its snapshot is sent one, and goes on with its log; o
   assert.deepEqual(group.takeTrace(), [])
 })
 
-test('as many snapshots are sent at a time as the node allows: who has been sent one, or is gone, makes room', async () => {
+test('concurrent snapshot transfers are limited per node, and a finished or abandoned one frees its slot', async () => {
   const group = leading()
   group.log.saved.push(snapshot(8))
   group.installs.run(() => {})

@@ -1,4 +1,4 @@
-// A leader with a learner: what it sends, when it changes the voters, and how the copy is throttled. Also who counts after a move.
+// Tests a leader with a learner: what it sends, when it changes the voters, how the copy is throttled, and who counts after a move.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -119,7 +119,7 @@ test('a learner whose node cannot read the bucket is not told to skip it', async
   }
 })
 
-test('a directory below the feature level defers a configuration, and raises its level', () => {
+test('a directory below the feature level defers an append with a configuration, and raises its level', () => {
   const lone = new LoneGroup({ level: Level.MEMBERSHIP - 1 })
   lone.append({ starts: [{ ...APPEND.starts[0]!, voters: new VoterSet(voters(1, 2, 4)) }] })
   assert.ok(lone.takeTrace().includes(`raise level to ${Level.MEMBERSHIP}`))

@@ -1,8 +1,8 @@
-// A leader's installs of one group (law R10): a follower that is to begin where the leader does is sent what its state machine must
-// know of the records below, in pieces on the data lane, so that it never stands before a heartbeat or a vote.
+// The leader's side of one group's snapshot installs (law R10). A follower that must restart at the leader's first offset is sent a
+// snapshot of the state below it. The chunks use the data lane, so that they never delay a heartbeat or a vote.
 //
-// What is sent was taken at a committed position: the follower can't be elected before its log holds that position, and
-// from then on the snapshot counts there.
+// The snapshot was taken at a committed position. The follower cannot be elected before its log contains that position, and from then
+// on the snapshot is valid there.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
@@ -19,10 +19,10 @@ const PIECE_BYTES = 256 * 1024
 
 interface Sending {
   readonly plan: InstallPlan
-  /** Undefined while it is being looked for. */
+  /** The result of the snapshot lookup, or undefined while that is in progress. */
   found: { readonly snapshot: Snapshot | undefined } | undefined
   sentBytes: number
-  /** It counts among those that the node sends at a time. */
+  /** True while this transfer holds one of the node's install slots. */
   running: boolean
 }
 
@@ -31,11 +31,11 @@ export interface OutgoingInstallsOptions {
   readonly group: LogId
   readonly stored: StoredLog
   readonly raft: Raft<WireBatch>
-  /** There is something to send now. */
+  /** Called when there is something to send. */
   readonly ready: () => void
-  /** The follower is to be left alone for a while. */
+  /** Pauses replication to the follower for a while. */
   readonly defer: (to: NodeId) => void
-  /** No snapshot is there: true when there will be one, false when there is nothing to know. */
+  /** Called if there is no snapshot. Returns true if one will be taken, or false if the log needs none. */
   readonly snapshotWanted: () => boolean
 }
 
@@ -47,13 +47,13 @@ export class OutgoingInstalls {
     this.#options = options
   }
 
-  /** An earlier build may know neither configurations nor logs that begin above their log start. */
+  /** Whether the peer's build can read the install. Older builds know neither configurations nor logs that begin above their log start. */
   isReadable(to: NodeId, { begin, logStart, epochs }: InstallPlan): boolean {
     if (hasConfiguration(epochs)) return this.#options.node.knowsLevel(to, Level.MEMBERSHIP)
     return begin === logStart || this.#options.node.knowsLevel(to, Level.TIERS)
   }
 
-  /** True once all of it has been sent; otherwise to be called again, when `ready` says so or the lane has drained. */
+  /** Returns true once the whole install is sent. Otherwise call it again after `ready`, or when the lane has drained. */
   send(to: NodeId, plan: InstallPlan): boolean {
     let sending = this.#sending.get(to)
     if (sending === undefined || sending.plan.begin !== plan.begin) {
@@ -111,15 +111,16 @@ export class OutgoingInstalls {
   }
 
   /**
-   * Of those at or above where the follower begins the newest that is committed. A leader that has just started knows of no commit; then
-   * the oldest, which was committed when the local start moved (see `storage/log/snapshots.ts`). Undefined: not now.
+   * Finds the newest committed snapshot at or above the follower's first offset. A leader that has just started knows no commit yet,
+   * so it falls back to the oldest, which was committed when the local start moved (see `storage/log/snapshots.ts`). Returns
+   * undefined if the install must wait for a snapshot.
    */
   async find({ begin }: InstallPlan): Promise<Sending['found']> {
     const { stored, raft, snapshotWanted } = this.#options
     const { held, read } = await stored.snapshots.survey()
     const usable = held.filter(({ offset }) => offset >= begin)
     const committed = usable.filter((at) => comparePositions(at, raft.commit) <= 0)
-    // That does not hold where a learner begins above this replica's local start.
+    // The oldest is not known to be committed if a learner begins above this replica's local start.
     const oldest = begin <= Math.max(stored.localStart, raft.logStart) ? usable.slice(0, 1) : []
     for (const at of new Set([...committed.toReversed(), ...oldest])) {
       const snapshot = await read(at)

@@ -1,6 +1,6 @@
-// A learner of a tiered partition skips what the bucket has (KIP-1023). Its log begins at the end of the committed manifest, but only
-// after its own node has verified the skipped objects, which is the proof that a replica needs to delete local segments (law R10).
-// If the node can't read them, the learner copies the leader's whole local log.
+// Lets a learner of a tiered partition skip the records that are in tiered storage (KIP-1023). Its log begins at the end of the
+// committed manifest, but only after its own node has verified the skipped objects, the same proof that a replica needs to delete
+// local segments (law R10). If the node cannot read them, the learner copies the leader's whole local log.
 
 import { asOffset, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
@@ -10,11 +10,11 @@ import type { RpcTransport } from '../../peers/rpc.ts'
 import type { SegmentRange } from '../../storage/store.ts'
 import { readLogRange, writeLogRange } from '../group/group-id.ts'
 
-/** The learner reads a part of each object. */
+/** Generous, because the learner reads a part of each object. */
 const TIMEOUT_MS = 60_000
 const NOT_OPEN = -1
 
-/** To a learner's node: verify this range in tiered storage. The response is the end of what was verified, or NOT_OPEN. */
+/** Asks a learner's node to verify a range in tiered storage. The response is the end of the verified part, or NOT_OPEN. */
 export const VERIFY_REMOTE_RPC = defineRpc({
   name: 'VERIFY_REMOTE',
   since: Level.MEMBERSHIP,
@@ -27,7 +27,7 @@ export const VERIFY_REMOTE_RPC = defineRpc({
 
 export interface RemoteStartsOptions {
   readonly calls: RpcTransport
-  /** How far this node can read the range from the bucket. Undefined: its replica is not open yet. */
+  /** Resolves with the offset up to which this node can read the range from tiered storage. Undefined if its replica is not open yet. */
   readonly verify: (log: LogId, range: SegmentRange) => Promise<Offset> | undefined
 }
 
@@ -39,7 +39,7 @@ export class RemoteStarts {
     VERIFY_REMOTE_RPC.serve(calls, async ({ log, ...range }) => (await verify(log, range)) ?? NOT_OPEN)
   }
 
-  /** Where the learner's log may begin, within the range. Undefined: ask again later. */
+  /** Returns the offset within the range at which the learner's log may begin, or undefined if the caller should retry later. */
   async ask(learner: NodeId, log: LogId, { from, to }: SegmentRange): Promise<Offset | undefined> {
     const verified = (await VERIFY_REMOTE_RPC.tryCall(this.#calls, learner, { log, from, to }, TIMEOUT_MS)) ?? from
     return verified === NOT_OPEN ? undefined : asOffset(Math.max(from, Math.min(verified, to)))

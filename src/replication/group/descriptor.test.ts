@@ -1,4 +1,4 @@
-// What a creation record holds for ever comes back; anything else is refused.
+// Tests that a replica's initial configuration round-trips, and that invalid bytes are rejected.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -12,17 +12,17 @@ const voters = [
 
 const bytesOf = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value))
 
-test('voters come back in their order, a cluster id if there was one', () => {
+test('the voters round-trip in order, with the cluster id if there is one', () => {
   for (const descriptor of [{ voters }, { voters, clusterId: 'c' }]) {
     assert.deepEqual(decodeDescriptor(encodeDescriptor(descriptor)), descriptor)
   }
 })
 
-test('a replica of a node by itself had none', () => {
+test('an old standalone replica has no descriptor', () => {
   assert.equal(decodeDescriptor(new Uint8Array(0)), undefined)
 })
 
-test('a later version is refused, and so is what is no descriptor', () => {
+test('a later version and a malformed descriptor are rejected', () => {
   assert.throws(() => decodeDescriptor(bytesOf({ version: 2, voters: [] })), /version 2: written by a later version/)
   const pairs = [[1], [1, 'a', 2], ['1', 'a'], [1.5, 'a'], [1, 2], 'ab', null]
   const wrong = [7, null, {}, ...pairs.map((pair) => [[1, 'a'], pair])]

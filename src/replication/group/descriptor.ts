@@ -1,5 +1,5 @@
-// What the creation record of a replica holds for ever (law R7): the group's initial voters, each a node and its data
-// directory (law R6). Kept by storage as opaque bytes.
+// Encodes the descriptor that a replica's creation record stores permanently (law R7): the group's initial voters, each a node and
+// its data directory (law R6). Storage treats it as opaque bytes.
 
 import { asNodeId } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
@@ -7,7 +7,7 @@ import type { Voter } from '../../base/voter.ts'
 export interface RaftConfiguration {
   /** In preferred order. */
   readonly voters: readonly Voter[]
-  /** Of the metadata log only: fixed when the cluster forms. */
+  /** Set only for the metadata log. Fixed when the cluster forms. */
   readonly clusterId?: string
 }
 
@@ -22,7 +22,7 @@ export function encodeDescriptor({ voters, clusterId }: RaftConfiguration): Uint
   return new TextEncoder().encode(text)
 }
 
-/** Undefined for a replica that was created before groups had descriptors (a node by itself). Throws on a later version. */
+/** Returns undefined for a standalone replica that was created before groups had descriptors. Throws on a later version. */
 export function decodeDescriptor(bytes: Uint8Array): RaftConfiguration | undefined {
   if (bytes.length === 0) return undefined
   const value: unknown = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes))

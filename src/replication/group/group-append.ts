@@ -1,4 +1,4 @@
-// What became of a leader's append.
+// The result of a leader's append.
 
 import type { Offset } from '../../base/brand.ts'
 import type { Position } from '../../base/position.ts'

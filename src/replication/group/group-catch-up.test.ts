@@ -1,4 +1,4 @@
-// A leader's dealings with followers that are behind: who is throttled, when a learner verifies the bucket, and which learners it feeds.
+// Tests how a leader treats lagging followers: which are throttled, when a learner verifies tiered storage, and which learners it feeds.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -69,7 +69,7 @@ const ENDS: Record<string, (lone: LoneGroup) => void> = {
 }
 
 for (const [name, end] of Object.entries(ENDS)) {
-  test(`a leader ignores a learner's late answer once ${name}`, async () => {
+  test(`a leader ignores a learner's late response once ${name}`, async () => {
     const lone = new LoneGroup().established()
     const { promise, resolve } = Promise.withResolvers<Offset>()
     lone.remoteEnd = asOffset(4)
@@ -85,7 +85,7 @@ for (const [name, end] of Object.entries(ENDS)) {
   })
 }
 
-test('a learner whose node does not answer skips nothing', async () => {
+test('a learner whose node does not respond skips nothing', async () => {
   const starts = new RemoteStarts({
     calls: { handle: () => {}, call: () => Promise.reject(new CallError('no answer')) },
     verify: () => undefined,
@@ -110,7 +110,7 @@ test('a step that only removes a voter begins a change', () => {
   assert.ok(lone.raft.changingVoters)
 })
 
-test('the Raft core hears of the learners only when they change', (t) => {
+test('the Raft core is notified of the learners only when they change', (t) => {
   const lone = new LoneGroup().established()
   lone.knows.set(4, Level.MEMBERSHIP - 1)
   const step = t.mock.method(lone.raft, 'step')

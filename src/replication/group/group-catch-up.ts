@@ -18,7 +18,7 @@ import type { Followers } from '../leader/followers.ts'
 import type { WireBatch } from './group-codec.ts'
 import type { GroupNode } from './group-node.ts'
 
-/** A follower that held everything this recently gets live records, which are never throttled. */
+/** A follower that was caught up this recently is receiving live records, which are never throttled. */
 const CAUGHT_UP_MS = 1_000
 
 export interface GroupCatchUpOptions {
@@ -29,17 +29,17 @@ export interface GroupCatchUpOptions {
   readonly followers: Followers
   /** As `GroupListener.remoteEnd`. */
   readonly remoteEnd: () => Offset | undefined
-  /** There may be something to send now. */
+  /** Called when there may be something to send. */
   readonly ready: () => void
-  /** Leaves the follower alone for a while. */
+  /** Pauses replication to the follower for a while. */
   readonly defer: (to: NodeId) => void
 }
 
 interface Learner {
   readonly meter: RateMeter
-  /** How far its node has verified the bucket. */
+  /** The offset up to which the learner's node has verified tiered storage. */
   remoteStart: Offset | 'unknown' | 'asking'
-  /** Counted while it catches up, because offsets say little about bytes where records differ in size. */
+  /** Counted during catch-up, because offsets are a poor measure of bytes when record sizes differ. */
   copied: CopiedBytes | undefined
 }
 
@@ -51,11 +51,11 @@ export class GroupCatchUp {
     this.#options = options
   }
 
-  /** For an append from that offset. Undefined: it needs no permit. */
+  /** Returns the throttles for an append that starts at `from`, or undefined if it needs no permit. */
   throttleOf(to: NodeId, from: Offset): ThrottledSides | undefined {
     const { node, group, stored, raft, followers } = this.#options
     if (from >= raft.commit.offset || stored.priority === 'metadata') return this.#uncounted(to)
-    // Producers are waiting while the voters change.
+    // Do not throttle during a voter change, because producers are waiting for it.
     if (raft.changingVoters || followers.isCaughtUp(to, CAUGHT_UP_MS)) return this.#uncounted(to)
     const sides = node.throttle.config.sidesOf(group, to)
     if (followers.isLearner(to)) {
@@ -74,13 +74,13 @@ export class GroupCatchUp {
     return isSpare ? sides : undefined
   }
 
-  /** The bytes of an append without a permit are not reported to `acknowledged`. */
+  /** Discards the learner's byte count, because appends without a permit are not reported to `acknowledged`. */
   #uncounted(to: NodeId): undefined {
     const learner = this.#learners.get(to)
     if (learner !== undefined) learner.copied = undefined
   }
 
-  /** The bytes that the follower is planned from. Undefined: a learner's node is still verifying the bucket. */
+  /** Returns the local log bounds from which the follower's appends are planned. Undefined while a learner is verifying tiered storage. */
   bytesFor(to: NodeId): LocalBytes | undefined {
     const { stored, followers, remoteEnd } = this.#options
     if (!followers.isLearner(to)) return stored
@@ -95,7 +95,7 @@ export class GroupCatchUp {
     return { localStart: start as number as LocalStart, tombstonesRemovedBelow }
   }
 
-  /** The follower has that many more bytes durably. */
+  /** Records that the follower has persisted this many more bytes. */
   acknowledged(from: NodeId, bytes: number): void {
     const { node, stored, raft, followers } = this.#options
     if (!followers.isLearner(from)) return
@@ -106,7 +106,7 @@ export class GroupCatchUp {
     learner.copied = withCopied(learner.copied, stored.segments(), { end, bytes })
   }
 
-  /** Its node is down, or it is a learner no more. */
+  /** Called when the learner's node is down, or it is no longer a learner. */
   forget(learner: NodeId): void {
     this.#learners.delete(learner)
   }
@@ -115,7 +115,7 @@ export class GroupCatchUp {
     this.#learners.clear()
   }
 
-  /** Of each learner, if this replica leads. */
+  /** Returns the progress of each learner. Empty unless this replica leads. */
   describe(): CatchUp[] {
     const { node, group, stored, raft, followers } = this.#options
     const learners = [...raft.followers].filter(([nodeId]) => followers.isLearner(nodeId))

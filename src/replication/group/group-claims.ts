@@ -1,5 +1,5 @@
-// What the other nodes are told of one group of this node: that this replica leads it (law R8), and up to which epoch it can vouch for
-// having done nothing in a higher one (law R9).
+// Publishes one group's state through the node's heartbeats: whether this replica leads it (law R8), and the highest epoch in which
+// the replica may have acted (law R9).
 
 import type { LeaderEpoch, LogId } from '../../base/brand.ts'
 import type { GroupNode } from './group-node.ts'
@@ -20,7 +20,7 @@ export class GroupClaims {
     this.#vouched = vouched
   }
 
-  /** `epoch`: in which this replica leads; undefined: it does not. False: that was so before. */
+  /** Publishes the epoch in which this replica leads, or undefined if it does not. Returns false if nothing changed. */
   lead(epoch: LeaderEpoch | undefined): boolean {
     if (this.#led === epoch) return false
     if (this.#led !== undefined) this.#node.unclaim(this.#group)
@@ -29,7 +29,7 @@ export class GroupClaims {
     return true
   }
 
-  /** A read that counts on this replica must hear of it before the replica does anything in a higher epoch. */
+  /** Publishes the replica's epoch. Call it before the replica acts in a higher epoch, so that no read quorum counts it wrongly. */
   vouch(epoch: LeaderEpoch | undefined): void {
     if (epoch === this.#vouched) return
     this.#vouched = epoch

@@ -1,5 +1,5 @@
-// The bytes of group messages: every message comes back, every byte string is either refused or the one encoding of what it
-// was read as.
+// Tests the codec of group messages: every message round-trips, and every byte string is either rejected or the canonical encoding of
+// its result.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -33,7 +33,7 @@ const starts = fc.array(fc.tuple(fc.nat(1000), fc.nat(1000)), { maxLength: 5 }).
   })
 })
 
-/** As the decoder makes them, with a prototype. */
+/** Generates records that have a prototype, as the decoder's do. */
 function recordOf<T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> {
   return fc.record(model, { noNullPrototype: true })
 }
@@ -100,7 +100,7 @@ function bytesOf(value: Message, batches: readonly Uint8Array[] = []): Uint8Arra
 const decoded = (bytes: Uint8Array): GroupMessage => decodeGroupMessage(new Reader(bytes))
 
 for (const [kind, model] of Object.entries<fc.Arbitrary<Message>>(MODELS)) {
-  test(`${kind}: comes back`, () => {
+  test(`${kind}: round-trips`, () => {
     fc.assert(
       fc.property(model, (value) => {
         const { group, message: read, bytes } = decoded(bytesOf(value))
@@ -124,7 +124,7 @@ const APPEND = {
   round: 0,
 } as const satisfies Message
 
-test('the batches of an append come back, as the bytes that they were', () => {
+test('the batches of an append round-trip byte for byte', () => {
   const first = testBatch({ baseOffset: 5, epoch: 3, count: 3 })
   const second = testBatch({ baseOffset: 8, epoch: 3 })
   const { message: read, bytes } = decoded(bytesOf(APPEND, [first, second]))
@@ -150,7 +150,7 @@ test('batches that overlap, go backwards or are cut off are refused', () => {
   }
 })
 
-test('other bytes are refused, or are the one encoding of what they are read as', () => {
+test('arbitrary bytes are either rejected or the canonical encoding of their result', () => {
   fc.assert(
     fc.property(message, fc.nat(), fc.nat(255), fc.nat(3), (value, place, byte, kind) => {
       const bytes = bytesOf(value)
@@ -163,7 +163,7 @@ test('other bytes are refused, or are the one encoding of what they are read as'
       ][kind]!
       try {
         const { group, message: read, bytes: batches } = decoded(other)
-        // Names are ASCII; others are of no group.
+        // Real group ids are ASCII, so skip others.
         if (Buffer.byteLength(group) !== group.length) return
         const writer = new Writer(64)
         encodeGroupMessage(writer, group, read, [batches])
@@ -176,7 +176,7 @@ test('other bytes are refused, or are the one encoding of what they are read as'
   )
 })
 
-test('epoch starts that do not ascend, and an epoch, an offset or a flag that is none, are refused', () => {
+test('non-ascending epoch starts, and an invalid epoch, offset or flag, are rejected', () => {
   const start = (epoch: number, at: number) => ({ epoch: asLeaderEpoch(epoch), start: asOffset(at) })
   const kind = 'install'
   const none = asOffset(0)
@@ -198,13 +198,13 @@ test('epoch starts that do not ascend, and an epoch, an offset or a flag that is
   assert.throws(() => decoded(reply.with(-1, 2)), ProtocolError)
 })
 
-/** As of level 6 of formats. */
+/** A fixture of feature level 6. */
 const INSTALL_ABOVE =
   '0f0007746f7069632d300000000600000000000000040000000000000009000000060000000000000009' +
   '000000000000000200000002000000010000000000000000000000060000000000000008010000000600' +
   '0000000000000b000000040000000077686174'
 
-test('an install of a log that begins above its log start is sent as ever', () => {
+test('an install of a log that begins above its log start keeps its wire format', () => {
   const { message: read, bytes } = decoded(Buffer.from(INSTALL_ABOVE, 'hex'))
   const epochs = [
     { epoch: 1, start: 0 },
@@ -287,7 +287,7 @@ test('appends and installs with configurations keep their bytes, and a malformed
   assert.throws(changed('0000000803', '0000000801'), /without a first/)
 })
 
-test('a piece of a snapshot comes back, and one that is empty or too long is refused', () => {
+test('a snapshot chunk round-trips, and an empty or oversized one is rejected', () => {
   const head = {
     kind: 'install',
     term: asLeaderEpoch(3),

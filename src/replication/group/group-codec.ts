@@ -1,9 +1,9 @@
-// How the messages of one group travel between nodes: our own format, big-endian. The record batches of an append come last
-// and are neither copied nor looked into when they are sent.
+// The wire format of one group's Raft messages, which is Chronik's own and big-endian. An append's record batches come last, and are
+// neither copied nor parsed when they are sent.
 //
 //   u8 kind, u16 + bytes: group id, i32 term, then the fields of the kind
 //
-// Decoding is strict: what does not fit throws ProtocolError, and the connection ends.
+// Decoding is strict: malformed input throws ProtocolError, which closes the connection.
 
 import { asLeaderEpoch, asOffset, type LogId, type Offset } from '../../base/brand.ts'
 import type { Position } from '../../base/position.ts'
@@ -18,7 +18,7 @@ import { readGroupId } from './group-id.ts'
 
 /** One batch inside the bytes of a message. */
 export interface WireBatch extends BatchRef {
-  /** Those of the message. */
+  /** The message's buffer, in which the batch begins at `at`. */
   readonly within: Uint8Array
   readonly at: number
   readonly summary: BatchSummary
@@ -27,13 +27,11 @@ export interface WireBatch extends BatchRef {
 export interface GroupMessage {
   readonly group: LogId
   readonly message: Message<WireBatch>
-  /** Of an append: the bytes that its batches lie in. Of an install: its piece of a snapshot. */
+  /** For an append, the buffer that holds its batches. For an install, its snapshot chunk. */
   readonly bytes: Uint8Array
 }
 
-/**
- * Numbers on the wire: never changed, never reused. 10 was an install without a snapshot.
- */
+/** The wire numbers of the message kinds. Never change or reuse one. 10 is retired; it was an install without a snapshot. */
 const KINDS = {
   'pre-vote': 1,
   'pre-vote-reply': 2,
@@ -50,9 +48,9 @@ const KINDS = {
   'higher-term': 13,
 } as const satisfies { readonly [K in Message['kind']]: number }
 
-/** From `Level.TIERS`: the log begins above its log start. */
+/** From `Level.TIERS` on: an install of a log that begins above its log start. */
 const INSTALL_ABOVE = 15
-/** From `Level.MEMBERSHIP`: the epoch starts carry configurations. The install always names where the log begins. */
+/** From `Level.MEMBERSHIP` on: messages whose epoch starts carry configurations. This install always includes the log's first offset. */
 const APPEND_WITH_VOTERS = 16
 const INSTALL_WITH_VOTERS = 17
 
@@ -70,10 +68,10 @@ function numberOf(message: Message): number {
   return message.begin > message.logStart ? INSTALL_ABOVE : KINDS.install
 }
 
-/** A follower gathers a snapshot in memory. */
+/** The largest snapshot that can be sent, because a follower reassembles it in memory. */
 export const SNAPSHOT_BYTES_MAX = 128 * 1024 * 1024
 
-/** A frame that holds one message. */
+/** Encodes a frame that holds one message. */
 export function groupFrame(group: LogId, message: Message, bytes?: readonly Uint8Array[]): Uint8Array[] {
   const writer = new Writer(160)
   writer.int8(FrameKind.GROUP)
@@ -81,7 +79,7 @@ export function groupFrame(group: LogId, message: Message, bytes?: readonly Uint
   return writer.finish()
 }
 
-/** `bytes`: an append's batches, in place of `message.batches`; an install's piece of a snapshot. */
+/** `bytes` is an append's batches, sent instead of `message.batches`, or an install's snapshot chunk. */
 export function encodeGroupMessage(
   writer: Writer,
   group: LogId,
@@ -152,7 +150,7 @@ export function encodeGroupMessage(
   }
 }
 
-/** Throws ProtocolError. `batchBytesMax` bounds nothing here: the frame was bounded before. */
+/** Throws ProtocolError. Batch sizes are not limited here, because the frame's size already was. */
 export function decodeGroupMessage(reader: Reader): GroupMessage {
   const id = reader.uint8()
   const kind = KIND_OF.get(id)
@@ -254,7 +252,7 @@ export function batchesOf(bytes: Uint8Array): readonly WireBatch[] {
     }
     next = lastOffset + 1
     const batch = { baseOffset, nextOffset: asOffset(next), within: bytes, at, summary }
-    // Usually there is one, and an empty array that grows reserves 17 elements.
+    // Start with a one-element array, because there is usually one batch and an empty array reserves 17 elements when it grows.
     if (batches === undefined) batches = [batch]
     else batches.push(batch)
     at += length
@@ -282,7 +280,7 @@ function snapshotPartOf(reader: Reader): SnapshotPart | undefined {
 function pieceOf(reader: Reader, { from, totalBytes }: SnapshotPart): Uint8Array {
   const bytes = reader.rest()
   const to = from + bytes.length
-  // None is empty, but that of an empty snapshot.
+  // Only an empty snapshot may have an empty chunk.
   if (to > totalBytes || (bytes.length === 0 && totalBytes > 0)) {
     reader.fail(`bytes ${from} … ${to} of a snapshot of ${totalBytes}`)
   }

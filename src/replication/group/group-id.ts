@@ -1,4 +1,4 @@
-// How the id of a group is read from a frame: u16 length, then its characters. (Written with `Writer.string(id, false)`.)
+// Reads a group id from a frame: u16 length, then UTF-8, as written by `Writer.string(id, false)`.
 
 import { assert } from '../../base/assert.ts'
 import { asLogId, asOffset, type LogId, type Offset } from '../../base/brand.ts'

@@ -1,5 +1,5 @@
-// What a leader knows of its followers and promises by it: who holds what, who lags, whether it still leads, and where the log
-// starts on a majority.
+// Tests what a leader derives from its followers' progress: who has which records, who lags, whether it still leads, and where the
+// log starts on a majority.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
 import { at } from '../testing/fake-log.ts'
 import { LoneGroup } from '../testing/lone-group.ts'
 
-/** What is settled goes on. */
+/** Lets the callbacks of settled promises run. */
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
 const LAG_MS_MAX = 30_000
@@ -16,16 +16,16 @@ const three = asNodeId(3)
 
 const lagging = (group: LoneGroup): number[] => group.group.followers.lagging(LAG_MS_MAX)
 
-/** A later leader makes itself known, then is gone. */
+/** A leader of a later epoch announces itself and then disappears. */
 function depose(group: LoneGroup): void {
   const term = asLeaderEpoch(group.raft.term + 1)
   group.receive(2, { kind: 'higher-term', term })
   assert.equal(group.raft.role, 'follower')
 }
 
-// Who holds what
+// Replica progress
 
-test('R2: who holds a position holds it durably, the leader by the same test as everyone', () => {
+test('R2: a replica counts for a position only once it is durable there, the leader included', () => {
   const group = new LoneGroup().established()
   group.write()
   const end = at(2, 7)
@@ -40,7 +40,7 @@ test('R2: who holds a position holds it durably, the leader by the same test as 
   assert.equal(group.group.followers.holders(at(2, 8)), 0)
 })
 
-test('a follower is in sync while it holds everything, or did within the lag', () => {
+test('a follower is in sync while it is caught up, or was within the lag limit', () => {
   const group = new LoneGroup().established()
   group.nowMs += 40_000
   assert.deepEqual(lagging(group), [])
@@ -58,7 +58,7 @@ test('a follower is in sync while it holds everything, or did within the lag', (
   assert.deepEqual(lagging(group), [2, 3])
 })
 
-test('R5: a suspect follower is not in sync, be the leader new or the follower at its end', () => {
+test('R5: a suspect follower is not in sync, even if the leader is new or the follower is caught up', () => {
   const group = new LoneGroup().lead()
   group.sync()
   group.group.pump()
@@ -67,13 +67,13 @@ test('R5: a suspect follower is not in sync, be the leader new or the follower a
   assert.deepEqual(lagging(group), [3])
   group.nowMs += 2_000
   assert.deepEqual(lagging(group), [3])
-  // It was told that it is whole, and says so.
+  // The follower was cleared of suspicion, and acknowledges that.
   group.group.pump()
   group.ack(3)
   assert.deepEqual(lagging(group), [])
 })
 
-test('who can not be reached does not lag, and what it held says nothing about when it is back', () => {
+test('an unreachable follower is not reported as lagging, and its old progress is ignored when it returns', () => {
   const group = new LoneGroup().established()
   group.nowMs += 2_000
   group.write()
@@ -84,7 +84,7 @@ test('who can not be reached does not lag, and what it held says nothing about w
   assert.deepEqual(lagging(group), [3])
 })
 
-test('an epoch begins with everyone in sync for a second, whatever was known in an earlier one', () => {
+test('all followers are in sync for the first second of an epoch, whatever their earlier state', () => {
   const group = new LoneGroup().established()
   group.nowMs += 40_000
   depose(group)
@@ -95,7 +95,7 @@ test('an epoch begins with everyone in sync for a second, whatever was known in 
   assert.deepEqual(lagging(group), [2, 3])
 })
 
-test('when a follower last held everything: now, when it last did, or not known', () => {
+test("a follower's last caught-up time is now, an earlier time or unknown", () => {
   const group = new LoneGroup().lead()
   assert.equal(group.group.followers.caughtUpMs(two), undefined)
   group.sync()
@@ -113,7 +113,7 @@ test('when a follower last held everything: now, when it last did, or not known'
   assert.equal(group.group.followers.caughtUpMs(two), undefined)
 })
 
-test('only a follower that has answered since it could be reached can take over, and one that is not suspect', () => {
+test('a follower can take over only if it has responded since it came up and is not suspect', () => {
   const group = new LoneGroup().established()
   assert.ok(group.group.followers.isCaughtUp(two, 1_000))
   group.write()
@@ -134,9 +134,9 @@ test('only a follower that has answered since it could be reached can take over,
   assert.ok(!group.group.followers.isCaughtUp(asNodeId(9), 1_000))
 })
 
-// Law R9: whether it still leads
+// Law R9: leadership confirmation
 
-test('R9: a leadership is confirmed by its node; who does not lead asks nobody', async () => {
+test('R9: a leader confirms its leadership through its node, and a follower sends no request', async () => {
   const group = new LoneGroup()
   group.takeTrace()
   assert.equal(await group.group.confirm(), false)
@@ -166,7 +166,7 @@ const MEANWHILE: Readonly<Record<string, (group: LoneGroup) => void>> = {
   'it was closed': (group) => group.group.close(),
 }
 for (const [what, happens] of Object.entries(MEANWHILE)) {
-  test(`R9: what was confirmed does not count where ${what}`, async () => {
+  test(`R9: a confirmation is discarded if ${what}`, async () => {
     const group = new LoneGroup().established()
     const asked = Promise.withResolvers<boolean>()
     group.confirms = () => asked.promise
@@ -179,7 +179,7 @@ for (const [what, happens] of Object.entries(MEANWHILE)) {
 
 // Law R10: the log start
 
-test('R10: a log start is there once a majority has moved it, durably', async () => {
+test('R10: a log start advance completes once it is durable on a majority', async () => {
   const group = new LoneGroup().established()
   const seen: string[] = []
   const moving = (offset: number): void =>
@@ -208,7 +208,7 @@ test('R10: a log start is there once a majority has moved it, durably', async ()
   assert.deepEqual(seen, ['2: true', '4: true', '3: true'])
 })
 
-test('R10: nor before the leader has moved its own, which still serves what is to go', async () => {
+test('R10: a log start advance also waits for the leader, which would still serve the deleted records', async () => {
   const group = new LoneGroup().established()
   const kept = Promise.withResolvers<void>()
   group.keeps = kept.promise
@@ -224,7 +224,7 @@ test('R10: nor before the leader has moved its own, which still serves what is t
   assert.deepEqual([group.log.logStart, seen], [2, [true]])
 })
 
-test('R10: who waits for a log start hears when the leadership ends first', async () => {
+test('R10: a pending log start advance fails if the leadership ends first', async () => {
   const group = new LoneGroup()
   assert.equal(await Promise.race([group.group.advanceLogStart(asOffset(2)), turn()]), false)
   group.established()
@@ -236,7 +236,7 @@ test('R10: who waits for a log start hears when the leadership ends first', asyn
   assert.equal(group.log.logStart, 2)
 })
 
-test('R10: a follower says where its log starts once that is durable', async () => {
+test('R10: a follower reports its log start once that is durable', async () => {
   const group = new LoneGroup()
   const logStarts = (): number[] =>
     group.takeSent().map(({ message }) => (message.kind === 'ack' ? message.logStart : -1))
@@ -255,7 +255,7 @@ test('R10: a follower says where its log starts once that is durable', async () 
   assert.deepEqual(group.takeTrace(), ['send ack to 2'])
 })
 
-test('R10: what is installed starts where the leader said, and its listener follows a log that is empty', async () => {
+test('R10: an installed log starts where the leader said, and its listener sees an empty log', async () => {
   const group = new LoneGroup()
   group.takeTrace()
   const epochs = [{ epoch: asLeaderEpoch(2), start: asOffset(20) }]
@@ -279,7 +279,7 @@ test('R10: what is installed starts where the leader said, and its listener foll
   assert.deepEqual([last.durable, last.logStart], [at(2, 40), 40])
 })
 
-test('a log start waits for what a listener keeps of the records that go; a later one may overtake it', async () => {
+test('a log start waits until the listener has saved its state, and a later one may overtake it', async () => {
   const group = new LoneGroup().established()
   const first = Promise.withResolvers<void>()
   group.keeps = first.promise
@@ -294,7 +294,7 @@ test('a log start waits for what a listener keeps of the records that go; a late
   assert.equal(group.log.logStart, 4)
 })
 
-test('a log start whose group was closed meanwhile stays where it was', async () => {
+test('the log start does not move if the group was closed meanwhile', async () => {
   const group = new LoneGroup().established()
   const kept = Promise.withResolvers<void>()
   group.keeps = kept.promise

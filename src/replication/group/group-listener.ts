@@ -1,31 +1,31 @@
-// What one replica of a group tells whoever follows it.
+// The callbacks through which one replica of a Raft group notifies its user.
 
 import type { Offset } from '../../base/brand.ts'
 import type { Position } from '../../base/position.ts'
 import type { SegmentRange } from '../../storage/store.ts'
 
-/** Follows one group. Called synchronously, in log order; must not throw. */
+/** Receives one group's events. Called synchronously, in log order. Must not throw. */
 export interface GroupListener {
-  /** The leader's batches are in the log. */
+  /** Called when batches from the leader have been appended to the log. */
   onReplicated(batches: Uint8Array, baseOffset: Offset): void
   onTruncated(to: Position): void
-  /** The log start moves there once it has resolved, or at once where there is nothing to wait for. Must not reject. */
+  /** Called before the log start advances, which waits for the returned promise, if any. Must not reject. */
   beforeLogStart(logStart: Offset): Promise<void> | undefined
   onLogStart(logStart: Offset): void
   /**
-   * Leader only: a follower is to begin at the log start, and no snapshot is there that covers what lies below. True: one
-   * will be. False: there is nothing to know.
+   * Leader only. Called when a follower needs a snapshot of the state below the log start, and there is none. Returns true if one
+   * will be taken, or false if the log has no such state.
    */
   snapshotWanted(): boolean
-  /** The leader's snapshot was taken over, durably. */
+  /** Called when a snapshot from the leader has been stored durably. */
   onSnapshot(): void
-  /** Leader only: tiered storage has the committed records from the local start up to here. Undefined: it has none of them. */
+  /** Leader only. Tiered storage has the committed records from the local start up to this offset. Undefined if it has none of them. */
   remoteEnd?(): Offset | undefined
-  /** How far this node can read the range from tiered storage. Undefined: the partition is not open yet. */
+  /** Resolves with the offset up to which this node can read the range from tiered storage. Undefined if the partition is not open yet. */
   verifyRemote?(range: SegmentRange): Promise<Offset> | undefined
   onCommitted(commit: Position): void
-  /** Leader only: a voter, perhaps this one, holds more than before, durably. */
+  /** Leader only. Called when the durable position of any voter, including this one, has advanced. */
   onAcknowledged(): void
-  /** Role, term, leader or `established`. */
+  /** Called when the role, term, leader or `established` has changed. */
   onRole(): void
 }

@@ -1,4 +1,4 @@
-// What a replica of a group is made with, and what it needs of its node; `ReplicaServices` is one.
+// The options of a Raft group's replica, and the services that it needs from its node, which `ReplicaServices` implements.
 
 import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
@@ -23,40 +23,43 @@ export interface GroupNode {
   readonly clock: Clock
   readonly random: Random
   readonly timing: RaftTiming
-  /** Reads that could not be answered from memory, for replicas that are behind. */
+  /** Schedules the catch-up reads that cannot be served from memory. */
   readonly diskReads: DiskReads
-  /** Snapshots that are being sent: each is in memory meanwhile. */
+  /** Limits concurrent snapshot transfers, because each is held in memory. */
   readonly installs: Limiter
   readonly throttle: Pick<CatchUpThrottle, 'acquire' | 'config' | 'hasProduced'>
   readonly remoteStarts: Pick<RemoteStarts, 'ask'>
   readonly observer: GroupObserver | undefined
   isUp(node: NodeId): boolean
-  /** Whether the build that runs there can read formats of that level. */
+  /** Whether the node's build supports this feature level. */
   knowsLevel(node: NodeId, level: number): boolean
-  /** Whether full disks leave these voters without a majority that takes records. */
+  /** Whether so many of these voters have full disks that no majority can accept records. */
   lacksSpace(voters: VoterSet): boolean
-  /** Whether it could lead a new group. */
+  /** Whether the node is eligible to lead a new group. */
   mayLead(node: NodeId): boolean
-  /** False: not taken. Control frames that are not taken are lost, as on a broken connection. */
+  /** Returns false if the frame is refused. A refused control frame is lost, as on a broken connection. */
   send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean
-  /** Space in this turn's batched frame to the node. Undefined: use `send`, because the node can't read such frames or takes none now. */
+  /**
+   * Reserves space in this turn's batched frame to the node. Undefined if the node cannot read such frames or the lane is full; then
+   * use `send`.
+   */
   addEntry(to: NodeId, lane: Lane, bytes: number): EntrySpace | undefined
-  /** `pump` the group at the end of this turn. */
+  /** Schedules the group's `pump` for the end of this event loop turn. */
   markDirty(group: RaftGroup): void
-  /** Has `tellCommit` of the group called a little later. */
+  /** Schedules a call of the group's `tellCommit` after a short delay. */
   commitWaits(group: RaftGroup): void
   deadlineMoved(group: RaftGroup): void
   claim(group: LogId, epoch: LeaderEpoch): void
   unclaim(group: LogId): void
   termChanged(group: LogId): void
   confirm(group: LogId, voters: VoterSet, epoch: LeaderEpoch): Promise<boolean>
-  /** The replica leads, and has committed its epoch start or called off a change of voters. Called within a step. */
+  /** Called within a Raft step, when the leader has committed its epoch start or cancelled a voter change. */
   established(group: RaftGroup): void
-  /** The replica has damage: it is to be healed (law R5). */
+  /** Schedules the repair of a damaged replica (law R5). */
   heal(group: RaftGroup): void
-  /** A leader has sent a configuration, which proves that the cluster has that feature level: the data directory follows. */
+  /** Raises the data directory's feature level, after a leader's configuration has proved that the cluster has reached it. */
   raiseLevel(level: number): void
-  /** What must not fail did: the process ends. */
+  /** Ends the process after a fatal error. */
   failed(what: string, error: unknown): never
 }
 
@@ -64,7 +67,7 @@ export interface GroupOptions {
   readonly node: GroupNode
   readonly stored: StoredLog
   readonly descriptor: RaftConfiguration
-  /** Nobody waits for its followers to hear of a commit: that may go with the next records, and needs no message of its own. */
+  /** If true, nothing waits for followers to learn of a commit, so it can travel with the next records instead of in its own message. */
   readonly commitMayWait?: boolean
   readonly listenerOf: (group: RaftGroup) => GroupListener
 }

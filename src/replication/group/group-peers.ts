@@ -1,5 +1,6 @@
-// The other nodes that one replica deals with, and a leader's part in moving its group. The controller names the next voter set (a
-// step). The leader feeds the new members as learners, and asks the Raft core for the change once they have nearly caught up.
+// Tracks the other nodes that one replica deals with, and drives the leader's part of a reassignment. The controller names the next
+// voter set (a step). The leader replicates to the new members as learners, and asks the Raft core for the change once they have
+// nearly caught up.
 
 import type { LeaderEpoch, NodeId, Offset } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
@@ -34,17 +35,17 @@ export interface GroupPeersOptions {
   readonly raft: Raft<WireBatch>
   readonly followers: Followers
   readonly step: (event: RaftEvent<WireBatch>) => void
-  /** The node is a learner no more. */
+  /** Called when a node is no longer a learner. */
   readonly forget: (learner: NodeId) => void
 }
 
 export class GroupPeers {
   readonly #options: GroupPeersOptions
-  /** The core is told when these go up or down. Telling every group of every node would not scale. */
+  /** The Raft core is notified when these peers go up or down. Notifying every group of every node would not scale. */
   readonly #tracked = new Set<NodeId>()
-  /** Learners under every leadership of this replica. */
+  /** Permanent learners, which apply whenever this replica leads. */
   #standing: readonly Voter[] = []
-  /** Both end with the leader's epoch. */
+  /** The controller's current reassignment step. It and its learners are dropped when the leadership ends. */
   #step: VoterStep | undefined
   #learners: readonly Voter[] = []
 
@@ -52,13 +53,13 @@ export class GroupPeers {
     this.#options = options
   }
 
-  /** As leader: the followers that are in neither voter set. */
+  /** Leader only. The followers that are in neither voter set. */
   get learners(): readonly Voter[] {
     const { voters } = this.#options.raft
     return this.#learners.filter(({ nodeId }) => !voters.has(nodeId))
   }
 
-  /** Defined while this replica leads an established epoch of a single voter set, and has begun no change. */
+  /** The current configuration, if this replica is an established leader with a single voter set and no change in progress. */
   get committed(): CommittedConfiguration | undefined {
     const { raft, stored } = this.#options
     if (!raft.established || raft.voters.isJoint || raft.changingVoters) return undefined
@@ -70,7 +71,7 @@ export class GroupPeers {
     return this.#tracked.has(peer)
   }
 
-  /** To be called before the core meets the node: as a voter, a learner, a leader or a candidate. */
+  /** Must be called before the Raft core encounters the node as a voter, learner, leader or candidate. */
   track(peer: NodeId): void {
     if (this.#tracked.has(peer)) return
     const { node, step } = this.#options
@@ -79,8 +80,8 @@ export class GroupPeers {
   }
 
   /**
-   * Law R6: a known node with another directory is another replica. An unknown node is heard, because it may belong to a configuration
-   * that has not reached this replica; the core never counts it.
+   * Whether to accept messages from this peer. Law R6: a known node with another directory is a different replica. An unknown node is
+   * accepted, because it may belong to a configuration that has not reached this replica; the Raft core never counts it.
    */
   admits(peer: NodeId, directoryId: string): boolean {
     const known =
@@ -93,7 +94,7 @@ export class GroupPeers {
     this.#updateLearners()
   }
 
-  /** As leader, for this epoch. A step that is older than the present one is ignored. */
+  /** Leader only. Sets the reassignment step for this epoch. A step that is older than the current one is ignored. */
   setStep(step: VoterStep | undefined): void {
     if (step !== undefined && step.id < (this.#step?.id ?? 0)) return
     this.#step = step
@@ -101,7 +102,7 @@ export class GroupPeers {
     this.changeIfReady()
   }
 
-  /** The next leadership takes its step from fresh metadata. */
+  /** Drops the step, because the next leadership takes its own from fresh metadata. */
   leadershipEnded(): void {
     if (this.#step !== undefined) this.setStep(undefined)
   }

@@ -30,7 +30,7 @@ function stepLeader(lone: LoneGroup, random: Prng): void {
   steps[random.below(steps.length)]!()
 }
 
-test('a leader that batches, and is pumped only when it asks, sends what one sends that is always pumped', () => {
+test('a batching leader that is pumped on demand sends the same messages as one that is always pumped', () => {
   let entries = 0
   for (let seed = 0; seed < 30; seed++) {
     const [batched, plain] = [true, false].map((batches) => {
@@ -60,7 +60,7 @@ test('small appends are copied into entries and fill the window; a large one get
   assert.deepEqual([lone.entries, lone.takeSent().length], [278, 279])
 })
 
-test('an acknowledgement that only moves a commit that may wait asks for no pump', () => {
+test('an acknowledgement that only advances a delayable commit requests no pump', () => {
   const lone = new LoneGroup({ commitMayWait: true, up: [2] }).established()
   lone.write()
   lone.group.pump()
@@ -81,7 +81,7 @@ test('an append asks for a pump, which frees its batches, even if every follower
   assert.ok(lone.takeTrace().includes('dirty'))
 })
 
-test('a follower acknowledges the same in entries, unless an entry would leave something out', () => {
+test('a follower sends the same acknowledgements as entries, unless an entry would omit a field', () => {
   const [batched, plain] = [true, false].map((batches) => {
     const lone = new LoneGroup()
     lone.batches = batches

@@ -28,7 +28,7 @@ export class GroupSender {
     this.#node.send(to, 'control', frame)
   }
 
-  /** Copies the batches. False: nothing was sent, and the append needs an `AppendFrame`. */
+  /** Copies the batches into the batched frame. Returns false if it cannot, in which case the append needs an `AppendFrame`. */
   batchAppend(to: NodeId, plan: AppendPlan, fields: entry.AppendFields, run: entry.BatchRun): boolean {
     if (!entry.isSteadyAppend(plan, fields)) return false
     const space = this.#node.addEntry(to, 'data', entry.appendBytes(this.key, run.bytes))

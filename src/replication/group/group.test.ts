@@ -1,4 +1,4 @@
-// One replica, event by event: the order in which it carries out what consensus asks for, and what it does with messages.
+// Tests one replica, event by event: the order in which it carries out the Raft core's effects, and how it handles messages.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,12 +8,12 @@ import { at, oneRecord } from '../testing/fake-log.ts'
 import { LoneGroup } from '../testing/lone-group.ts'
 
 const term = asLeaderEpoch
-/** What is settled goes on. */
+/** Lets the callbacks of settled promises run. */
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
 // The order within a step
 
-test('R2: a term is saved before entries of it, then comes what is said, then who leads, then what is committed', () => {
+test('R2: a step saves the term, then its entries, then sends messages, then reports the role, then the commit', () => {
   const group = new LoneGroup()
   group.takeTrace()
   group.append({ commit: at(2, 7) }, [oneRecord(2, 6)])
@@ -33,7 +33,7 @@ test('R2: a term is saved before entries of it, then comes what is said, then wh
   assert.deepEqual(group.takeTrace(), ['append 7', 'replicated 7', 'send ack to 2', 'committed (2, 8)'])
 })
 
-test('R2: a vote is saved before it is said, and a term before the answer that names it', () => {
+test('R2: a vote is saved before it is sent, and a term before the response that carries it', () => {
   const group = new LoneGroup()
   group.takeTrace()
   const request = { kind: 'vote', term: term(2), candidacy: 7 } as const
@@ -50,7 +50,7 @@ test('R2: a vote is saved before it is said, and a term before the answer that n
   assert.deepEqual(group.takeTrace(), ['send vote-grant to 3'])
 })
 
-test('R2: a step that did not reach storage is heard of by nobody', () => {
+test('R2: a step that did not reach storage sends no messages and notifies nobody', () => {
   const group = new LoneGroup()
   group.takeTrace()
   group.log.saveHardState = () => {}
@@ -59,7 +59,7 @@ test('R2: a step that did not reach storage is heard of by nobody', () => {
   assert.deepEqual(group.takeSent(), [])
 })
 
-test('an election: the epoch begins in the log before anybody hears of it', () => {
+test('after an election, the epoch start is appended before the leadership is announced', () => {
   const group = new LoneGroup()
   group.takeTrace()
   group.campaign()
@@ -80,7 +80,7 @@ test('an election: the epoch begins in the log before anybody hears of it', () =
   assert.deepEqual(group.takeTrace(), ['start epoch 2', 'claim 2', 'leader in 2', 'dirty'])
 })
 
-test('the first commit of a leader: it serves from then on, and its leadership is claimed once', () => {
+test('a leader serves from its first commit on, and claims its leadership once', () => {
   const group = new LoneGroup().lead()
   group.group.pump()
   group.sync()
@@ -89,7 +89,7 @@ test('the first commit of a leader: it serves from then on, and its leadership i
   assert.deepEqual(group.takeTrace(), ['leader in 2', 'committed (2, 6)', 'dirty', 'acknowledged'])
 })
 
-test('a leader that is the last to hold something durably says so, as it says of others', () => {
+test("the listener is notified of the leader's own sync, as it is of a follower's acknowledgement", () => {
   const group = new LoneGroup().established()
   group.write()
   group.group.pump()
@@ -99,7 +99,7 @@ test('a leader that is the last to hold something durably says so, as it says of
   assert.deepEqual(group.takeTrace(), ['acknowledged'])
 })
 
-test('a deposed leader hears so before of a commit: what it has appended may not be what was committed', () => {
+test('a deposed leader reports its role change before a commit, which may not include its own appends', () => {
   const group = new LoneGroup().established()
   group.write()
   group.takeTrace()
@@ -120,9 +120,9 @@ test('a deposed leader hears so before of a commit: what it has appended may not
   ])
 })
 
-// Beginning and ending
+// Starting and closing
 
-test('who can be reached when a group starts is asked for its vote, and gets what there is', () => {
+test('peers that are reachable when a group starts are asked for their votes and are sent the log', () => {
   const group = new LoneGroup({ up: [2] })
   group.lead()
   group.sync()
@@ -130,7 +130,7 @@ test('who can be reached when a group starts is asked for its vote, and gets wha
   assert.deepEqual(group.takeKinds(), ['append to 2'])
 })
 
-test('a sole voter leads at once; one of several waits for its turn', () => {
+test('a sole voter leads at once, and one of several waits for its election timeout', () => {
   const alone = new LoneGroup({ voters: 1, up: [] })
   alone.sync()
   assert.equal(alone.raft.role, 'leader')
@@ -139,7 +139,7 @@ test('a sole voter leads at once; one of several waits for its turn', () => {
   assert.deepEqual(several.takeSent(), [])
 })
 
-test('the node knows when it has to wake the group', () => {
+test("the node is notified when the group's deadline moves", () => {
   const group = new LoneGroup()
   const knows = (): void => assert.equal(group.deadlineMs, group.group.deadlineMs)
   knows()
@@ -151,7 +151,7 @@ test('the node knows when it has to wake the group', () => {
   knows()
 })
 
-test('whatever comes after the end, nothing is done any more', async () => {
+test('a closed group ignores all events', async () => {
   const group = new LoneGroup().established()
   const moved = group.group.advanceLogStart(asOffset(3))
   group.write()
@@ -177,7 +177,7 @@ test('whatever comes after the end, nothing is done any more', async () => {
   assert.deepEqual(group.takeTrace(), [])
 })
 
-test('a leadership that was lost is given up once', () => {
+test('a lost leadership is withdrawn once', () => {
   const group = new LoneGroup().established()
   group.receive(2, { kind: 'higher-term', term: term(3) })
   assert.ok(group.takeTrace().includes('unclaim'))
@@ -186,9 +186,9 @@ test('a leadership that was lost is given up once', () => {
   assert.ok(!group.takeTrace().includes('unclaim'))
 })
 
-// Who leads, as the nodes say it
+// Leadership claims in heartbeats
 
-test('R8: the claim of a leader that is gone says nothing about another leader', () => {
+test('R8: a withdrawn claim of a former leader does not affect the current leader', () => {
   const group = new LoneGroup()
   group.group.claimed(asNodeId(2), term(2))
   group.group.claimGone(asNodeId(3))
@@ -199,7 +199,7 @@ test('R8: the claim of a leader that is gone says nothing about another leader',
   assert.ok(group.deadlineMs < Infinity)
 })
 
-test('R9: a suspect replica can not vouch for having done nothing in a higher term', () => {
+test('R9: a suspect replica cannot guarantee that it did nothing in a higher term', () => {
   const suspect = new LoneGroup({ suspect: true })
   suspect.takeTrace()
   suspect.append()
@@ -221,7 +221,7 @@ test('R8: a replica whose disk stalls does not campaign', () => {
   assert.deepEqual(group.takeKinds(), ['pre-vote to 2', 'pre-vote to 3'])
 })
 
-test('a sole voter leads though its node is stopping or its disk stalls: nobody else could', () => {
+test('a sole voter leads even if its node is stopping or its disk stalls, because no other replica can', () => {
   const group = new LoneGroup({ voters: 1, up: [], started: false })
   group.group.setFit(false)
   group.group.start()
@@ -231,7 +231,7 @@ test('a sole voter leads though its node is stopping or its disk stalls: nobody 
 
 // Damage
 
-test('R5: a damaged replica is healed; until then it does not campaign, and acknowledges nothing past the damage', () => {
+test('R5: a damaged replica is repaired, and until then neither campaigns nor acknowledges past the damage', () => {
   const group = new LoneGroup()
   group.takeTrace()
   group.log.damaged(3, 4)
@@ -254,7 +254,7 @@ test('R5: a damaged replica is healed; until then it does not campaign, and ackn
   assert.deepEqual(group.takeKinds(), ['pre-vote to 2', 'pre-vote to 3'])
 })
 
-test('R5: damage that was found as the log was opened counts from the start', () => {
+test('R5: damage found while the log was opened takes effect when the group starts', () => {
   const group = new LoneGroup({ damage: [3, 4] })
   assert.ok(group.trace.includes('heal'))
   group.tick()
@@ -266,7 +266,7 @@ test('R5: damage that was found as the log was opened counts from the start', ()
   assert.deepEqual(ack.message.durable, at(1, 3))
 })
 
-test('R5: a sole voter has nobody to heal from: it leads and commits with what it has', () => {
+test('R5: a sole voter cannot be repaired, so it leads and commits with what it has', () => {
   const group = new LoneGroup({ voters: 1, up: [], damage: [3, 4] })
   group.sync()
   assert.equal(group.raft.role, 'leader')
@@ -276,7 +276,7 @@ test('R5: a sole voter has nobody to heal from: it leads and commits with what i
   assert.deepEqual(group.raft.commit, at(2, 7))
 })
 
-test('R5: a leader that was healed may have read nothing for its followers meanwhile: they are served at once', () => {
+test('R5: a repaired leader resumes sending to its followers at once', () => {
   const group = new LoneGroup().established()
   group.log.damaged(3, 4)
   group.log.damage = undefined
@@ -285,7 +285,7 @@ test('R5: a leader that was healed may have read nothing for its followers meanw
   assert.ok(group.trace.includes('dirty'))
 })
 
-test('R5: a leader does not give up its log', () => {
+test('R5: a leader does not discard its log', () => {
   const group = new LoneGroup().established()
   group.group.distrust()
   assert.deepEqual([group.raft.suspect, group.takeTrace()], [false, []])
@@ -293,7 +293,7 @@ test('R5: a leader does not give up its log', () => {
 
 // A full disk
 
-test('a follower whose disk is full says so to its leader, and takes nothing of the bytes', () => {
+test('a follower whose disk is full defers the append and stores none of its bytes', () => {
   const group = new LoneGroup()
   group.admits = () => false
   group.append({ commit: at(2, 7) }, [oneRecord(2, 6)])
@@ -305,7 +305,7 @@ test('a follower whose disk is full says so to its leader, and takes nothing of 
   assert.deepEqual(group.log.end, at(2, 7))
 })
 
-test('what has no bytes is taken by a full disk too', () => {
+test('an append without records is accepted even on a full disk', () => {
   const group = new LoneGroup()
   group.admits = () => false
   group.append({ commit: at(2, 6) })
@@ -313,7 +313,7 @@ test('what has no bytes is taken by a full disk too', () => {
   assert.deepEqual(group.raft.commit, at(2, 6))
 })
 
-test('a leader of the past hears from a full disk of the higher term, and nothing else', () => {
+test('a follower with a full disk replies to a stale leader with only the higher term', () => {
   const group = new LoneGroup()
   group.append({ term: term(4) })
   group.takeSent()
@@ -335,7 +335,7 @@ const APPEND_OF_3 = {
 
 // A leader's own appends
 
-test('only a leader that hands over to nobody takes appends, of its own epoch', () => {
+test('appends are accepted only by a leader that is not transferring leadership, and only for its epoch', () => {
   const group = new LoneGroup()
   assert.deepEqual(group.write(), { kind: 'rejected', reason: 'not-leader' })
   group.established()
@@ -349,7 +349,7 @@ test('only a leader that hands over to nobody takes appends, of its own epoch', 
   assert.deepEqual(group.log.end, at(2, 7))
 })
 
-test('a full disk rejects an append; whatever else fails in the log is no answer', () => {
+test('a full disk rejects an append, and any other storage error is thrown', () => {
   const group = new LoneGroup().established()
   group.log.failure = new StoreError('storage-full', 'full')
   assert.deepEqual(group.write(), { kind: 'rejected', reason: 'storage-full' })

@@ -33,7 +33,7 @@ import { Replicator } from '../leader/replicator.ts'
 import { canHealSuspect } from '../loss/spare.ts'
 import { canStore } from './storage-admission.ts'
 
-/** What a leader appends was validated, or made here. */
+/** A leader's batches were already validated or built locally, so storage need not check them again. */
 const JUST_CHECKED = { checked: true }
 
 export class RaftGroup {
@@ -42,7 +42,7 @@ export class RaftGroup {
   readonly key: Uint8Array
   readonly stored: StoredLog
   readonly peers: GroupPeers
-  /** As leader. */
+  /** The followers' progress, meaningful only while this replica leads. */
   readonly followers: Followers
   readonly #node: GroupNode
   readonly #listener: GroupListener
@@ -54,7 +54,7 @@ export class RaftGroup {
   readonly #changes: LogChanges
   readonly #claims: GroupClaims
   readonly #incoming: IncomingInstall
-  /** This replica lost what it must know of the records below its log start. */
+  /** True if this replica has lost the snapshot of the state below its log start. */
   #needsSnapshot = false
   #nodeFit = true
   #closed = false
@@ -87,7 +87,7 @@ export class RaftGroup {
     const followers = new Followers({ node, stored, raft: this.#raft })
     const parts = { node, group: this.id, stored, raft: this.#raft, followers }
     const again = (): void => node.markDirty(this)
-    // As if the follower had asked for it.
+    // Handle it as if the follower had sent `deferred`.
     const defer = (to: NodeId) => this.#stepMessage(to, { kind: 'deferred', term: this.#raft.term })
     this.followers = followers
     this.peers = new GroupPeers({
@@ -124,9 +124,9 @@ export class RaftGroup {
     stored.onDamage(() => this.#damaged())
   }
 
-  /** Begins to take part. Separate, so that its owner knows it before the first callback. */
+  /** Starts the replica. Separate from the constructor, so that its owner has registered it before the first callback. */
   start(): void {
-    // Found as the log was opened, when nobody listened.
+    // Handle damage that was found while the log was opened, before the listener existed.
     if (this.stored.damage !== undefined) this.#damaged()
     for (const voter of this.voterSet.nodes) this.peers.track(voter)
     if (this.isSoleVoter) this.tick()
@@ -138,7 +138,7 @@ export class RaftGroup {
     return this.#raft
   }
 
-  /** The configuration that this replica's log ends with (law R7). */
+  /** The latest voter configuration in this replica's log (law R7). */
   get voterSet(): VoterSet {
     return this.#raft.voters
   }
@@ -148,7 +148,7 @@ export class RaftGroup {
     return this.#raft.voters.members
   }
 
-  /** Below its floor a replica only replays a configuration that it knows to be outdated. */
+  /** False below the replica's floor, where it is only replaying a configuration that it knows to be outdated. */
   get isSoleVoter(): boolean {
     const { voters, isVoter, floor, end } = this.#raft
     if (voters.nodes.length > 1 || !isVoter) return false
@@ -191,44 +191,44 @@ export class RaftGroup {
     this.#step({ kind: 'leader-unsupported', nowMs: this.#now() })
   }
 
-  /** A node knows a higher epoch than the one that is claimed here (law R8). */
+  /** Called when a peer reports a higher epoch than the one in which this replica claims to lead (law R8). */
   higherEpoch(from: NodeId, epoch: LeaderEpoch): void {
     this.#stepMessage(from, { kind: 'higher-term', term: epoch })
   }
 
-  /** The term, where this replica can vouch that it did nothing in a higher one. */
+  /** The term, or undefined if this replica is suspect and so cannot guarantee that it did nothing in a higher one. */
   get vouchedEpoch(): LeaderEpoch | undefined {
     return this.#raft.suspect ? undefined : this.#raft.term
   }
 
-  /** Of the node's disk (law R8). */
+  /** Sets whether the node's disk is healthy enough to campaign (law R8). */
   setFit(fit: boolean): void {
     this.#nodeFit = fit
     this.#fitness()
   }
 
-  /** Law R5: what was damaged is as the leader has it. */
+  /** Called when the damaged range has been repaired from the leader (law R5). */
   healed(): void {
     this.#fitness()
     this.#onDurable()
     this.#node.markDirty(this)
   }
 
-  /** Law R5: its bytes can be healed only as a whole. It forgets its log and is suspect until it has the leader's. */
+  /** Law R5: discards a log that cannot be repaired in place. The replica is suspect until it has copied the leader's. */
   distrust(): void {
     const { role, voters, self } = this.#raft
     if (role === 'leader' || !canHealSuspect(voters, self)) return
     this.#step({ kind: 'distrust' })
   }
 
-  /** For an operator who may have to accept loss. */
+  /** This replica's state, for an operator who may have to accept data loss. */
   get lossState(): ReplicaReport {
     return lossReportOf(this)
   }
 
   /**
-   * Law R5: what this suspect forgot is accepted as lost. `voters`: as `Judgement.reconfigure`. False: that is not possible, or must be
-   * repeated.
+   * Law R5: accepts the loss of whatever this suspect replica has forgotten. For `voters`, see `Judgement.reconfigure`. Returns false
+   * if that is not possible, or if the call must be repeated.
    */
   acceptLoss(term: LeaderEpoch, voters?: readonly Voter[]): boolean {
     const events = acceptanceEvents(this, this.#node, term, voters)
@@ -240,7 +240,7 @@ export class RaftGroup {
     this.#step({ kind: 'transfer', to, urgent: this.#isDamaged, nowMs: this.#now() })
   }
 
-  /** A message of a node that `peers` admits. */
+  /** Handles a message from a node that `peers` admits. */
   receive(from: NodeId, { message, bytes }: Omit<GroupMessage, 'group'>): void {
     if (this.#closed) return
     this.peers.track(from)
@@ -279,7 +279,7 @@ export class RaftGroup {
     released.catch((error: unknown) => this.#node.failed(`the release of ${this.id}`, error))
   }
 
-  /** Its snapshot is durable here. */
+  /** Applies an install whose snapshot is now durable. */
   #install(from: NodeId, message: InstallRequest): void {
     this.#begin(from, message)
     this.#needsSnapshot = false
@@ -287,7 +287,10 @@ export class RaftGroup {
     if (!this.#closed) this.#listener.onSnapshot()
   }
 
-  /** Law R5: it neither campaigns nor leads until it has the leader's. False: there is no other replica. */
+  /**
+   * Law R5: requests the leader's snapshot, and neither campaigns nor leads until it arrives. Returns false if there is no other
+   * replica.
+   */
   needSnapshot(): boolean {
     if (this.isSoleVoter) return false
     this.#needsSnapshot = true
@@ -300,12 +303,12 @@ export class RaftGroup {
     return this.#needsSnapshot
   }
 
-  /** As leader: the follower asked for it. */
+  /** Leader only. Sends the snapshot to a follower that has requested it. */
   sendSnapshot(to: NodeId): void {
     if (!this.#closed && this.#raft.followers.has(to)) this.#replicator.sendSnapshot(to)
   }
 
-  /** As leader: how far its learners are. */
+  /** Leader only. Returns the progress of the learners. */
   catchUps(): readonly CatchUp[] {
     return this.#catchUp.describe()
   }
@@ -315,20 +318,20 @@ export class RaftGroup {
     return this.#listener.verifyRemote?.(range)
   }
 
-  /** The disk is full, or its directory is below the feature level: the follower reports that, and still learns who the leader is. */
+  /** Defers an append because the disk is full or the directory is below the feature level. The follower still learns who the leader is. */
   #defer(from: NodeId, append: AppendRequest<WireBatch>): void {
     this.#stepMessage(from, { ...append, starts: [], batches: [] })
     if (append.term === this.#raft.term) this.#send(from, { kind: 'deferred', term: append.term })
   }
 
-  // ── Leading ─────────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Leader operations ───────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Takes whole, validated batches into the log and stamps them. The listener does not hear of them: they come from there. */
+  /** Stamps complete, validated batches and appends them to the log. The listener is not notified, because it is the caller. */
   append(batches: Uint8Array, expectedEpoch: LeaderEpoch | undefined): GroupAppend {
     if (this.#closed || !this.#raft.acceptsAppends) return rejected('not-leader')
     const epoch = this.#raft.term
     if (expectedEpoch !== undefined && expectedEpoch !== epoch) return rejected('fenced-epoch')
-    // What full followers can't take would never commit, and would keep the next leader from applying retention.
+    // Records that full followers cannot store would never commit, and would stop the next leader from applying retention.
     const priority = priorityOfAppend(this.stored.priority, batches)
     if (priority === 'records') {
       if (this.#node.lacksSpace(this.voterSet)) return rejected('storage-full')
@@ -350,7 +353,7 @@ export class RaftGroup {
     return { kind: 'accepted', baseOffset, end }
   }
 
-  /** Resolves to true once this replica has moved its log start, and a majority durably; false when this leadership ended before. */
+  /** Resolves to true once the log start has moved on this replica and durably on a majority, or to false if the leadership ends first. */
   advanceLogStart(offset: Offset): Promise<boolean> {
     if (this.#closed || this.#raft.role !== 'leader') return Promise.resolve(false)
     this.#step({ kind: 'advance-log-start', offset })
@@ -362,12 +365,12 @@ export class RaftGroup {
     return this.#changes.release(to)
   }
 
-  /** Sends the followers what there is for them. Called once a turn, after `markDirty`. */
+  /** Sends the followers whatever is pending for them. Called once per event loop turn, after `markDirty`. */
   pump(): void {
     if (!this.#closed) this.#replicator.pump()
   }
 
-  /** Sends the commit to those followers that no records have brought it to. Called after `commitWaits`. */
+  /** Sends the commit to followers that have not received it with an append. Called after `commitWaits`. */
   tellCommit(): void {
     if (!this.#closed) this.#replicator.tellCommit()
   }
@@ -376,7 +379,7 @@ export class RaftGroup {
     this.#replicator.sendCommitsPromptly()
   }
 
-  /** Law R9: this leadership stood at some moment after the call. */
+  /** Law R9: resolves to true if this replica was still the leader at some moment after the call. */
   async confirm(): Promise<boolean> {
     const raft = this.#raft
     if (this.#closed || raft.role !== 'leader') return false
@@ -395,7 +398,7 @@ export class RaftGroup {
     this.#node.observer?.closed(this)
   }
 
-  // ── Carrying out ────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Raft effects ────────────────────────────────────────────────────────────────────────────────────────────────────
 
   #now(): number {
     return this.#node.clock.monotonicMs()
@@ -406,7 +409,7 @@ export class RaftGroup {
     const log = this.#isDamaged ? soundEnd(this.stored) : durable
     const hardState = durableHardState as typeof durableHardState & { term: LeaderEpoch }
     this.#step({ kind: 'durable', log, logStart: this.#logStarts.durable, hardState, nowMs: this.#now() })
-    // The leader is one of those that hold it, and may be the last.
+    // The leader's own sync counts as an acknowledgement, and may be the last one.
     if (!this.#closed && this.#raft.role === 'leader') this.#listener.onAcknowledged()
   }
 
@@ -429,7 +432,7 @@ export class RaftGroup {
   #votersChanged(): void {
     for (const voter of this.voterSet.nodes) this.peers.track(voter)
     this.#fitness()
-    // A sole voter had nobody to repair it from.
+    // Start the repair now, in case this replica was a sole voter with no source to repair from.
     if (this.#isDamaged) this.#damaged()
   }
 
@@ -449,7 +452,7 @@ export class RaftGroup {
     if (effects.replicate) this.#replicator.wake()
   }
 
-  /** Law R5. A sole voter has nobody to heal from: it goes on with what it has. */
+  /** Law R5. A sole voter never counts as damaged, because it cannot be repaired and must continue with what it has. */
   get #isDamaged(): boolean {
     return this.stored.damage !== undefined && !this.isSoleVoter
   }
@@ -462,7 +465,7 @@ export class RaftGroup {
   }
 
   #fitness(): void {
-    // Nobody else could lead for a sole voter, be its node stopping or its disk slow.
+    // A sole voter leads even if its node is stopping or its disk is slow, because no other replica can.
     const nodeFit = this.#nodeFit || this.isSoleVoter
     this.#step({ kind: 'fitness', fit: nodeFit && !this.#isDamaged && !this.#needsSnapshot })
   }

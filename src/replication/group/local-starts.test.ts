@@ -1,5 +1,5 @@
-// Replicas whose bytes begin in different places, over the real storage and transport: one that let go of what others lack, and one that
-// is damaged below that.
+// Tests replicas with different local starts, over the real storage and transport: one that has released records that others lack,
+// and one that is damaged below that point.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import { Level } from '../../base/format-level.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { type SimMember, SimGroup } from '../testing/sim-members.ts'
 
-/** Goes straight to a segment, which is full then. */
+/** A batch of this size is written directly to a segment, and fills it. */
 const LARGE = 70_000
 
 const names = (count: number, prefix = 'r'): string[] => Array.from({ length: count }, (_, i) => `${prefix}${i}`)
@@ -21,7 +21,7 @@ async function started(seed: number): Promise<{ group: SimGroup; simulation: Sim
 
 const startsOf = ({ group }: SimMember): number[] => [group!.stored.logStart, group!.stored.localStart]
 
-/** The leader's sealed segments go from its disk. Returns where its bytes begin then. */
+/** Releases the leader's sealed segments, and returns its new local start. */
 async function release(simulation: Simulation, { group }: SimMember): Promise<number> {
   await simulation.run({ untilMs: simulation.nowMs + 200 })
   const begin = group!.stored.segments().at(-1)!.baseOffset
@@ -30,7 +30,7 @@ async function release(simulation: Simulation, { group }: SimMember): Promise<nu
   return begin
 }
 
-test('a follower that was away begins where its leader does, and leads after it', async () => {
+test("a follower that was down restarts at its leader's local start, and can lead afterwards", async () => {
   const { group, simulation } = await started(21)
   await group.commit('first')
   const leader = await group.leader()
@@ -56,7 +56,7 @@ test('a follower that was away begins where its leader does, and leads after it'
   assert.deepEqual(startsOf(leader), [0, begin])
 })
 
-test('R5: damage below where the leader begins goes; damage across it is healed from there on', async () => {
+test("R5: damage below the leader's local start is released, and damage across it is repaired from there on", async () => {
   for (const damaged of ['below', 'across'] as const) {
     const { group, simulation } = await started(22)
     for (const text of names(12)) await group.commit(text, LARGE)

@@ -1,4 +1,4 @@
-// Carries out the changes of the log that consensus asks for: first in storage, then whoever follows the log hears of them.
+// Applies the log changes that the Raft core requests, first to storage, and then notifies the listener.
 
 import { assert } from '../../base/assert.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
@@ -19,7 +19,7 @@ export interface LogChangesOptions {
   readonly listener: GroupListener
   readonly logStarts: LogStarts
   readonly commit: () => Position
-  /** The replica takes part no longer. */
+  /** Whether the replica has been closed. */
   readonly isClosed: () => boolean
 }
 
@@ -57,8 +57,8 @@ export class LogChanges {
   }
 
   /**
-   * The bytes below the offset, a batch's border, go from this disk. True: that is durable. False: it can't be now; the log may also
-   * have changed since it was asked.
+   * Deletes the local records below the offset, which must be a batch boundary. Resolves to true once that is durable, or to false if
+   * it is not possible now, for example because the log changed during the call.
    */
   async release(to: Offset): Promise<boolean> {
     const { node, stored, listener, isClosed, commit } = this.#options
@@ -93,7 +93,7 @@ export class LogChanges {
     listener.onReplicated(bytes, first.baseOffset)
   }
 
-  /** A later one, or an install, may have overtaken it. */
+  /** Does nothing if a later log start or an install has overtaken this one. */
   #moveLogStart(offset: Offset): void {
     const { stored, listener, logStarts, isClosed } = this.#options
     if (isClosed() || offset <= stored.logStart) return

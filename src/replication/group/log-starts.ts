@@ -1,4 +1,4 @@
-// Where this replica's log starts durably, and who waits until a majority has moved its log start (law R10).
+// Tracks this replica's durable log start, and the callers that wait until a majority has advanced its log start (law R10).
 
 import type { LogId, Offset } from '../../base/brand.ts'
 import type { StoredLog } from '../../storage/store.ts'
@@ -8,9 +8,9 @@ export interface LogStartsOptions {
   readonly node: Pick<GroupNode, 'store' | 'failed'>
   readonly group: LogId
   readonly stored: Pick<StoredLog, 'logStart'>
-  /** Where the log starts on a majority, when it starts there on this replica. */
+  /** Returns the log start that a majority has reached, given this replica's own. */
   readonly onMajority: (own: Offset) => Offset
-  /** `durable` has moved. */
+  /** Called when `durable` has advanced. */
   readonly onDurable: () => void
 }
 
@@ -29,12 +29,12 @@ export class LogStarts {
     this.#durable = options.stored.logStart
   }
 
-  /** What the log start is after a restart. */
+  /** The log start that would survive a restart. */
   get durable(): Offset {
     return this.#durable
   }
 
-  /** That of the stored log has moved. */
+  /** Call this when the stored log's start has moved. Updates `durable` after the next flush. */
   moved(): void {
     const { node, group, stored, onDurable } = this.#options
     const { logStart } = stored
@@ -46,18 +46,18 @@ export class LogStarts {
     durable.catch((error: unknown) => node.failed(`the log start of ${group}`, error))
   }
 
-  /** Resolves to whether it was reached while this replica led. */
+  /** Resolves to true when a majority has reached this log start, or to false if the leadership ends first. */
   wait(offset: Offset): Promise<boolean> {
     const reached = new Promise<boolean>((settle) => this.#waiting.push({ offset, settle }))
     this.settle()
     return reached
   }
 
-  /** Some replica's log start may have moved. */
+  /** Resolves the waiters whose log start has been reached. Call it whenever a replica's log start may have moved. */
   settle(): void {
     if (this.#waiting.length === 0) return
     const { stored, onMajority } = this.#options
-    // The followers may be ahead of this replica, which still serves what is to go.
+    // Also wait for this replica, which may lag behind its followers and would still serve the deleted records.
     const start = Math.min(onMajority(this.#durable), stored.logStart)
     this.#waiting = this.#waiting.filter(({ offset, settle }) => {
       if (offset > start) return true
@@ -66,7 +66,7 @@ export class LogStarts {
     })
   }
 
-  /** This replica leads no more. */
+  /** Fails all waiters, because this replica no longer leads. */
   fail(): void {
     for (const { settle } of this.#waiting.splice(0)) settle(false)
   }

@@ -1,4 +1,4 @@
-// When a replica lets go of its older bytes (law R10): only what is committed and its own log, once what must be known of it is kept.
+// Tests when a replica releases its older local records (law R10): only committed records of its own log, after their state is saved.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,7 +8,7 @@ import { nextTurns } from '../../env/node/testing/event-loop.ts'
 import { at } from '../testing/fake-log.ts'
 import { LoneGroup, type LoneGroupOptions } from '../testing/lone-group.ts'
 
-/** Follows node 2, and knows that (2, 6) is committed; its log ends at 6. */
+/** A follower of node 2 whose log ends at 6, with (2, 6) committed. */
 function following(options: LoneGroupOptions = {}): LoneGroup {
   const group = new LoneGroup(options)
   group.append({ commit: at(2, 6) })
@@ -26,7 +26,7 @@ function release(group: LoneGroup, to: number): Asked {
   return asked
 }
 
-test('it goes once what must be known is kept, and that is told once it is durable', async () => {
+test('records are released after their state is saved, and the release resolves once it is durable', async () => {
   const group = following()
   const kept = Promise.withResolvers<void>()
   group.keeps = kept.promise
@@ -44,13 +44,13 @@ test('it goes once what must be known is kept, and that is told once it is durab
   assert.equal(again.outcome, false)
 })
 
-test('nothing goes that is not committed, nor before formats allow it', async () => {
+test('nothing is released that is not committed, or before the feature level allows it', async () => {
   const uncommitted = new LoneGroup()
   uncommitted.append({ commit: at(1, 3) })
   const older = following({ level: Level.TIERS - 1 })
   for (const group of [uncommitted, older]) {
     group.takeTrace()
-    // Nor is anything to be kept for it.
+    // The listener is not asked to save any state either.
     group.keeps = new Promise(() => {})
     const asked = release(group, 4)
     await nextTurns(3)
@@ -65,7 +65,7 @@ const MEANWHILE: Readonly<Record<string, (group: LoneGroup) => void>> = {
     group.log.install({ logStart: asOffset(2), epochs: group.log.epochs.entries.slice(0, 1) }),
 }
 for (const [what, happens] of Object.entries(MEANWHILE)) {
-  test(`nothing goes where ${what} by the time that it could`, async () => {
+  test(`nothing is released if ${what} while the release was waiting`, async () => {
     const group = following()
     const kept = Promise.withResolvers<void>()
     group.keeps = kept.promise
@@ -78,7 +78,7 @@ for (const [what, happens] of Object.entries(MEANWHILE)) {
   })
 }
 
-test('a replica that closes before it is durable promises nothing', async () => {
+test('a release reports failure if the replica closes before it is durable', async () => {
   const group = following()
   const asked = release(group, 4)
   await nextTurns(3)
@@ -88,7 +88,7 @@ test('a replica that closes before it is durable promises nothing', async () => 
   assert.equal(asked.outcome, false)
 })
 
-test('damage goes by the word of the leader, and not by that of an earlier one', async () => {
+test('damage is released on an install from the current leader, but not from an earlier one', async () => {
   for (const [term, localStart] of [
     [1, 0],
     [2, 4],

@@ -1,5 +1,5 @@
-// Whether a follower may store what its leader sends: the disk must have space, and the data directory the feature level. A directory
-// lags the metadata, and an earlier build that opened it would misread what it does not know.
+// Decides whether a follower may store what its leader sends: the disk must have space, and the data directory must have the feature
+// level. A directory's level lags the metadata, and an older build that opened it would misread unknown formats.
 
 import { Level } from '../../base/format-level.ts'
 import type { AppendRequest, InstallRequest } from '../../raft/messages.ts'
@@ -10,7 +10,7 @@ import type { WireBatch } from './group-codec.ts'
 import type { GroupNode } from './group-node.ts'
 import { hasTransactionalWireBatch, isTransactionalSnapshot } from './transaction-level.ts'
 
-/** `bytes`: an append's batches, or an install's piece of a snapshot. On false the follower defers, and the leader tries again. */
+/** Returns false if the follower must defer, so that the leader retries. `bytes` is an append's batches or an install's snapshot chunk. */
 export function canStore(
   node: Pick<GroupNode, 'store' | 'raiseLevel'>,
   stored: Pick<StoredLog, 'priority'>,
@@ -21,7 +21,7 @@ export function canStore(
   const { level } = store
   const starts = message.kind === 'append' ? message.starts : message.epochs
   if (level < Level.MEMBERSHIP && hasConfiguration(starts)) {
-    // A metadata replica could not otherwise apply the record that raises the level: it commits only with the leader's epoch start.
+    // Raise it here, because the metadata record that raises the level commits only with the epoch start that is being deferred.
     node.raiseLevel(Level.MEMBERSHIP)
     return false
   }

@@ -1,4 +1,4 @@
-// Where consensus and storage meet: once a step is carried out, both say the same of the replica. Checked before anybody hears of the step.
+// Asserts that storage and the Raft core agree after each step, before any message or notification leaves the replica.
 
 import { AssertionError } from '../../base/assert.ts'
 import { comparePositions, type Position } from '../../base/position.ts'

@@ -13,7 +13,7 @@ import { TRANSACTIONAL_SNAPSHOT_VERSION } from './transaction-level.ts'
 const term = asLeaderEpoch(2)
 const marker = () => buildMarker({ producerId: 1, producerEpoch: 0, committed: true, coordinatorEpoch: 1 }, 1000)
 
-test('a directory below the level defers them', () => {
+test('a directory below the feature level defers transactional batches and snapshots', () => {
   for (const level of [Level.TRANSACTIONS - 1, Level.TRANSACTIONS]) {
     const group = new LoneGroup({ level })
     const batch = marker()
@@ -36,7 +36,7 @@ test('a directory below the level defers them', () => {
   }
 })
 
-test('a follower whose disk is full takes markers from its reserve, but no records with them', () => {
+test('a follower whose disk is full stores markers from its reserve, but no records with them', () => {
   const group = new LoneGroup()
   group.admits = (_bytes, priority) => priority !== 'records'
   const batch = marker()
@@ -47,7 +47,7 @@ test('a follower whose disk is full takes markers from its reserve, but no recor
   assert.equal(group.log.end.offset, 7)
 })
 
-test('a leader does not send them to an earlier build', () => {
+test('a leader does not send transactional data to an older build', () => {
   const group = new LoneGroup().established()
   group.knows.set(3, Level.TRANSACTIONS - 1)
   group.group.append(marker(), undefined)

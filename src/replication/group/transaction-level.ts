@@ -1,5 +1,5 @@
-// A replica takes transactional batches, and snapshots that describe them, only when its build and its data directory have the feature
-// level. A directory lags the metadata, and an earlier build that opened it would show aborted records.
+// A replica accepts transactional batches, and snapshots that describe them, only if its build and its data directory have the
+// feature level. A directory's level lags the metadata, and an older build that opened it would expose aborted records.
 
 import { isOfTransactionAt } from '../../records/markers.ts'
 import type { StoredLog } from '../../storage/store.ts'
@@ -8,7 +8,7 @@ import type { WireBatch } from './group-codec.ts'
 /** The first byte of a producer snapshot that has transaction state (`partition/producers/producer-snapshot.ts`). */
 export const TRANSACTIONAL_SNAPSHOT_VERSION = 3
 
-/** `head`: the snapshot, or its first piece. Only the metadata log has snapshots of another kind. */
+/** `head` is the snapshot or its first chunk. Every snapshot is a producer snapshot, except those of the metadata log. */
 export function isTransactionalSnapshot({ priority }: Pick<StoredLog, 'priority'>, head: Uint8Array): boolean {
   return priority !== 'metadata' && head[0] === TRANSACTIONAL_SNAPSHOT_VERSION
 }

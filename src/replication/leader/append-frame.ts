@@ -1,5 +1,4 @@
-// One append of a leader as it goes to followers. Those that are at the same place get the same frame, so its batches are read, and
-// their checksum is computed, once for all of them.
+// The encoded frame of one append from a leader. Followers at the same position share it, so its batches are read and checksummed once.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
@@ -16,9 +15,9 @@ import type { GroupNode } from '../group/group-node.ts'
 export type AppendPlan = Extract<SendPlan, { kind: 'append' }>
 
 export class AppendFrame {
-  /** A follower that has taken it holds the log up to here. */
+  /** The follower's log end after it has accepted this append. */
   readonly upTo: Position
-  /** Its batches have so many bytes. */
+  /** The total size of the batches. */
   readonly bytes: number
   readonly #node: GroupNode
   readonly #plan: AppendPlan
@@ -26,7 +25,7 @@ export class AppendFrame {
   readonly #batches: readonly Uint8Array[]
   readonly #crc: number
   readonly #release: (() => void) | undefined
-  /** Who made it is one of them until `close`; the others are connections that have not taken its bytes yet. */
+  /** A reference count: one for the creator until `close`, plus one for each connection that has not consumed the frame yet. */
   #users = 1
 
   constructor(
@@ -50,7 +49,10 @@ export class AppendFrame {
     this.#release = read?.release
   }
 
-  /** Both plans must come from one state of the leader. A learner's plan ends at the commit, so it may be shorter than a voter's. */
+  /**
+   * Whether this frame can be reused for the plan. Both plans must come from the same leader state. A learner's plan ends at the
+   * commit, so it may be shorter than a voter's.
+   */
   carriesOut({ prev, starts, below, probe }: AppendPlan): boolean {
     const own = this.#plan
     if (comparePositions(prev, own.prev) !== 0 || probe !== own.probe) return false
@@ -64,7 +66,7 @@ export class AppendFrame {
     return !this.#batches.some(hasTransactionalBatch)
   }
 
-  /** False: the lane did not take it. */
+  /** Returns false if the lane refused the frame. */
   sendTo(follower: NodeId): boolean {
     const onTaken = this.#release && this.close
     const isQueued = this.#node.send(follower, 'data', this.#chunks, { crc: this.#crc, onTaken })
@@ -72,7 +74,7 @@ export class AppendFrame {
     return isQueued
   }
 
-  /** It goes to nobody else. The memory of its batches is given back once the last connection has taken them. */
+  /** Drops one reference. The batches' memory is released once the last connection has consumed them. */
   readonly close = (): void => {
     if (--this.#users === 0) this.#release?.()
   }

@@ -1,4 +1,4 @@
-// What the leader of a group knows of its followers: who holds what, since when, and who lags.
+// A leader's view of its followers: how far each has replicated, when it was last caught up, and which ones lag.
 
 import type { NodeId, Offset } from '../../base/brand.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
@@ -37,13 +37,13 @@ export class Followers {
     return !this.#raft.voters.has(node)
   }
 
-  /** A leadership begins: what was known in an earlier one says nothing. */
+  /** Resets the lag tracking for a new leadership. */
   elected(): void {
     this.#lags = new FollowerLags(this.#now())
     for (const node of this.#raft.followers.keys()) if (!this.#node.isUp(node)) this.down(node)
   }
 
-  /** Before this leader's log grows. */
+  /** Must be called before the leader's log grows. */
   appending(): void {
     this.#lags.appending(this.#now())
   }
@@ -68,7 +68,7 @@ export class Followers {
     return lagging
   }
 
-  /** The follower has acknowledged in this epoch, and held everything at most `lagMsMax` ago. */
+  /** Whether the follower has acknowledged in this epoch, is not suspect, and was fully caught up at most `lagMsMax` ago. */
   isCaughtUp(node: NodeId, lagMsMax: number): boolean {
     const progress = this.#raft.followers.get(node)
     if (progress === undefined || !progress.answered || progress.suspect) return false
@@ -91,7 +91,7 @@ export class Followers {
     })
   }
 
-  /** When the follower last held everything, by the monotonic clock; undefined where that is not known. */
+  /** The monotonic time at which the follower was last fully caught up, or undefined if that is unknown. */
   caughtUpMs(node: NodeId): number | undefined {
     const progress = this.#raft.followers.get(node)
     if (progress === undefined || !this.#node.isUp(node)) return undefined
@@ -99,7 +99,7 @@ export class Followers {
     return caughtUp ? this.#now() : this.#lags.caughtUpMs(node)
   }
 
-  /** A learner is sent committed entries only. */
+  /** The position at which the node counts as caught up. For a learner that is the commit, since it is sent only committed entries. */
   #endFor(node: NodeId): Position {
     return this.isLearner(node) ? this.#raft.commit : this.#raft.end
   }

@@ -1,4 +1,4 @@
-// What the replicas of a group say to each other is not lost behind a large frame.
+// Tests that Raft messages on the control lane are not lost behind a large frame.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import { Simulation } from '../../env/sim/simulation.ts'
 import { CallError } from '../../peers/rpc.ts'
 import { SimGroup } from '../testing/sim-members.ts'
 
-test('an acknowledgement that finds the control lane full arrives all the same', async () => {
+test('an acknowledgement arrives even if the control lane is full', async () => {
   const simulation = new Simulation(1)
   const group = new SimGroup(simulation, 3)
   await group.start()
@@ -19,11 +19,11 @@ test('an acknowledgement that finds the control lane full arrives all the same',
     group.members.every(({ raft }) => raft.commit.offset === leader.raft.commit.offset),
   )
   other.kill()
-  // 1 Gbit/s. What is sent is as large as an answer of `healing.ts` for a batch of 12 MB.
+  // A 1 Gbit/s link. The frame is as large as a `healing.ts` response for a 12 MB batch.
   simulation.network.setLink(follower.host.name, leader.host.name, { bytesPerMs: 125_000 })
   const call = follower.node!.cluster.calls.call(asNodeId(leader.nodeId), 99, new Uint8Array(12 << 20), 5_000)
   call.catch((error: unknown) => assert.ok(error instanceof CallError))
-  // More of those would take memory without bound.
+  // Further large RPCs are refused, or they would use unbounded memory.
   const another = follower.node!.cluster.calls.call(asNodeId(leader.nodeId), 99, new Uint8Array(1), 5_000)
   await assert.rejects(another, CallError)
   const end = leader.append('second')

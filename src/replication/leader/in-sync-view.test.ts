@@ -1,4 +1,4 @@
-// Who is in sync, as a node sees it of its own groups and hears it of others, and what it tells them.
+// Tests a node's view of the ISR, for groups that it leads and for others, and what it reports to its peers.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -18,7 +18,7 @@ class View {
   readonly group: LoneGroup
   readonly time = new FakeClock()
   leader: NodeId | undefined
-  /** What was told to whom. */
+  /** The reports sent, with their recipients. */
   readonly told: string[] = []
   readonly view: InSyncView
 
@@ -52,7 +52,7 @@ class View {
   }
 }
 
-/** Leads; node 3 has not held everything for 40 seconds. */
+/** A leader whose follower on node 3 has not been caught up for 40 seconds. */
 function leading(): View {
   const group = new LoneGroup().established()
   group.write()
@@ -62,7 +62,7 @@ function leading(): View {
   return new View(group, one)
 }
 
-test('a leader counts who can be reached and does not lag', () => {
+test("a leader's ISR consists of the reachable replicas that do not lag", () => {
   const view = leading()
   assert.deepEqual(view.inSync, [1, 2])
   view.group.goesDown(2)
@@ -71,7 +71,7 @@ test('a leader counts who can be reached and does not lag', () => {
   assert.deepEqual(view.inSync, [1, 3])
 })
 
-test('another node goes by what the leader says, and by whom it can reach itself', () => {
+test("another node combines the leader's report with the peers that it can reach itself", () => {
   const view = new View(new LoneGroup(), two)
   assert.deepEqual(view.inSync, [1, 2, 3])
   view.hears(two, three)
@@ -86,7 +86,7 @@ test('another node goes by what the leader says, and by whom it can reach itself
   assert.deepEqual(view.inSync, [1])
 })
 
-test('who is in sync for certain: not before the leader has said who lags, and none for the benefit of the doubt', () => {
+test('the strict ISR is unknown until the leader has reported, and has no grace period', () => {
   const view = new View(new LoneGroup(), undefined)
   const surely = () => view.view.surelyInSync(view.group.group.id, ALL)
   assert.equal(surely(), undefined)
@@ -101,7 +101,7 @@ test('who is in sync for certain: not before the leader has said who lags, and n
   assert.deepEqual(own.view.surelyInSync(own.group.group.id, ALL), [1, 2])
 })
 
-test('what a node said before it could not be reached counts no more', () => {
+test("a node's report is discarded when it goes down", () => {
   const view = new View(new LoneGroup(), two)
   view.hears(two, three)
   view.view.peerDown(three)
@@ -110,7 +110,7 @@ test('what a node said before it could not be reached counts no more', () => {
   assert.deepEqual(view.inSync, [1, 2, 3])
 })
 
-test('what has changed is told to all others within half a second, once; a node that comes hears how it is', async () => {
+test('a change is sent to all peers once, within half a second, and a peer that comes up gets the current state', async () => {
   const view = leading()
   view.view.watch()
   assert.deepEqual(view.told.splice(0), ['fake: 3 to 2', 'fake: 3 to 3'])
@@ -127,7 +127,7 @@ test('what has changed is told to all others within half a second, once; a node 
   assert.equal(view.time.timerCount, 0)
 })
 
-test('a node that was down hears at once that it lags, not after half a second', () => {
+test('a node that comes back is notified at once that it lags, not after half a second', () => {
   const view = leading()
   view.group.goesDown(3)
   view.view.watch()
@@ -138,7 +138,7 @@ test('a node that was down hears at once that it lags, not after half a second',
   view.view.close()
 })
 
-test('of groups that others lead nothing is told', () => {
+test('nothing is reported about groups that other nodes lead', () => {
   const view = new View(new LoneGroup(), two)
   view.view.watch()
   assert.deepEqual(view.told, [])

@@ -1,5 +1,5 @@
-// Who is in sync, as one node sees it: of the groups that it leads by its own followers, of the others by what their leaders
-// say (`in-sync.ts`). Looks at its own groups twice a second and tells the other nodes what has changed.
+// One node's view of the ISR of every group: from its own follower tracking for groups that it leads, and from the leaders' reports
+// for the others (`in-sync.ts`). It checks its own groups twice a second and sends any change to the other nodes.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Timer, Timers } from '../../env/env.ts'
@@ -23,7 +23,7 @@ export interface InSyncOptions {
 
 export class InSyncView {
   readonly #options: InSyncOptions
-  /** By the node that said so. */
+  /** The lagging followers, keyed by the leader that reported them. */
   readonly #laggingAt = new Map<NodeId, LaggingByGroup>()
   #lagging: LaggingByGroup = new Map()
   #watching: Timer | undefined
@@ -50,7 +50,7 @@ export class InSyncView {
     return replicas.every(isInSync) ? replicas : replicas.filter(isInSync)
   }
 
-  /** The same without the benefit of the doubt; undefined: nobody is known to lead, or the leader has yet to say who lags. */
+  /** Like `inSync`, but without the grace period. Undefined if no leader is known, or the leader has not reported yet. */
   surelyInSync(id: LogId, replicas: readonly NodeId[]): readonly NodeId[] | undefined {
     const { nodeId, groups, leaderOf } = this.#options
     const group = groups.get(id)
@@ -67,7 +67,7 @@ export class InSyncView {
     this.#broadcastChanges()
   }
 
-  /** Tells all peers where something has changed; false: nothing has. */
+  /** Sends the lagging followers to all peers if they have changed. Returns false if they have not. */
   #broadcastChanges(): boolean {
     const { groups, peers } = this.#options
     const lagging = new Map<LogId, readonly NodeId[]>()
@@ -82,7 +82,7 @@ export class InSyncView {
     return true
   }
 
-  /** While it was down it was not among the lagging; it must not take itself for in sync until the next look. */
+  /** Reports at once, because a peer is not listed as lagging while it is down and must not consider itself in sync on its return. */
   peerUp(peer: NodeId): void {
     if (!this.#broadcastChanges()) this.#say(peer)
   }

@@ -1,4 +1,4 @@
-// Who is in sync, as its leader sees it, and how that is told.
+// Tests how a leader decides which followers are in sync, and the encoding of its report.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -12,11 +12,11 @@ import { decodeLagging, encodeLagging, FollowerLags, sameLagging, type LaggingBy
 
 const node = asNodeId(2)
 const at = (offset: number): Position => ({ epoch: asLeaderEpoch(1), offset: asOffset(offset) })
-/** Elected so long ago that nobody counts for that any more. */
+/** A leader elected so long ago that the grace period is over. */
 const elected = () => new FollowerLags(-2000)
 const behind = (nowMs: number) => ({ caughtUp: false, nowMs, lagMsMax: 100 })
 
-test('after an election a follower counts for a second, whatever it holds', () => {
+test('a follower is in sync for one second after an election, whatever its progress', () => {
   const lags = new FollowerLags(500)
   lags.acknowledged(node, at(1), at(5), 600)
   assert.equal(lags.inSync(node, behind(1500)), true)
@@ -25,7 +25,7 @@ test('after an election a follower counts for a second, whatever it holds', () =
   assert.equal(lags.caughtUpMs(node), undefined)
 })
 
-test('one that could not be reached since the election counts only for what it holds', () => {
+test('a follower that was down since the election gets no grace period', () => {
   const lags = new FollowerLags(500)
   lags.down(node)
   lags.acknowledged(node, at(1), at(5), 600)
@@ -34,14 +34,14 @@ test('one that could not be reached since the election counts only for what it h
   assert.equal(lags.inSync(node, behind(750)), true)
 })
 
-test('one that never held everything is out of sync once it has said so', () => {
+test('a follower that was never caught up is out of sync once it has acknowledged', () => {
   const lags = elected()
   lags.acknowledged(node, at(1), at(5), 10)
   assert.equal(lags.inSync(node, behind(10)), false)
   assert.equal(lags.caughtUpMs(node), undefined)
 })
 
-test('one that held everything counts until the lag is over', () => {
+test('a follower that was caught up stays in sync until the lag limit', () => {
   const lags = elected()
   lags.acknowledged(node, at(5), at(5), 10)
   assert.equal(lags.inSync(node, behind(110)), true)
@@ -51,7 +51,7 @@ test('one that held everything counts until the lag is over', () => {
   assert.equal(lags.caughtUpMs(node), 200)
 })
 
-test('one that held everything did so until the next append, however long ago it last spoke', () => {
+test('a caught-up follower counts as caught up until the next append, however old its last acknowledgement', () => {
   const lags = elected()
   lags.acknowledged(node, at(5), at(5), 10)
   lags.appending(5000)
@@ -62,7 +62,7 @@ test('one that held everything did so until the next append, however long ago it
   assert.equal(lags.inSync(node, behind(5101)), false)
 })
 
-test('one that caught up holds everything until the next append, as if it always had', () => {
+test('a follower that has just caught up also counts as caught up until the next append', () => {
   const lags = elected()
   lags.acknowledged(node, at(3), at(5), 10)
   lags.acknowledged(node, at(5), at(5), 20)
@@ -70,7 +70,7 @@ test('one that caught up holds everything until the next append, as if it always
   assert.equal(lags.caughtUpMs(node), 5000)
 })
 
-test('one that always holds what there was when it last spoke keeps up with a busy leader', () => {
+test('a follower that always reaches the log end as of its previous acknowledgement keeps up with a busy leader', () => {
   const lags = elected()
   lags.acknowledged(node, at(5), at(5), 10)
   lags.acknowledged(node, at(7), at(9), 60)
@@ -83,7 +83,7 @@ test('one that always holds what there was when it last spoke keeps up with a bu
   assert.equal(lags.caughtUpMs(node), 60, 'what counts is the end when it last spoke')
 })
 
-test('what one held before it could not be reached says nothing', () => {
+test("a follower's progress is forgotten when it goes down", () => {
   const lags = elected()
   lags.acknowledged(node, at(5), at(5), 2000)
   lags.down(node)
@@ -107,7 +107,7 @@ function bytesOf(lagging: LaggingByGroup): Uint8Array {
   return Buffer.concat(writer.finish())
 }
 
-test('who lags comes back', () => {
+test('the list of lagging followers round-trips', () => {
   fc.assert(
     fc.property(groups, (lagging) => {
       const read = decodeLagging(new Reader(bytesOf(lagging)))
@@ -128,7 +128,7 @@ test('two lists differ by a group, a node or an order', () => {
   assert.equal(sameLagging(one, list(['a', [1, 2]], ['b', []])), false)
 })
 
-test('other bytes are refused, or read as something that is no longer than they are', () => {
+test('arbitrary bytes are rejected, or decode to something no larger than they are', () => {
   fc.assert(
     fc.property(groups, fc.nat(), fc.nat(255), fc.nat(3), (lagging, place, byte, kind) => {
       const bytes = bytesOf(lagging)

@@ -1,7 +1,7 @@
-// Which replicas are in sync. The leader of a group knows: a follower that has, within `replica.lag.time.max.ms`, held all that
-// the leader held (Kafka's `Replica.maybeUpdateFetchState` judges alike). Leaders tell the other nodes of followers that are
-// reachable and lag, so that every node can answer for every partition; who can't be reached, and who is suspect (law R5), is out
-// of sync at once.
+// Decides which replicas are in sync. A follower is in sync if it has caught up with the leader's log end within
+// `replica.lag.time.max.ms`, as in Kafka's `Replica.maybeUpdateFetchState`. Leaders report their reachable but lagging followers to
+// the other nodes, so that every node knows every partition's ISR. An unreachable or suspect follower (law R5) is out of sync at
+// once.
 
 import { asNodeId, type LogId, type NodeId } from '../../base/brand.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
@@ -10,23 +10,23 @@ import type { Reader } from '../../protocol/reader.ts'
 import type { Writer } from '../../protocol/writer.ts'
 import { readGroupId } from '../group/group-id.ts'
 
-/** After an election nothing is known of followers; for so long those that can be reached count. */
+/** After an election, followers' progress is unknown, so reachable ones count as in sync for this long. */
 const GRACE_MS = 1_000
 
 interface Lag {
   caughtUpMs: number
-  /** It holds everything, and has since then: nothing was appended. */
+  /** True if the follower was caught up at its last acknowledgement and nothing has been appended since. */
   holdsAll: boolean
-  /** The leader's end when the follower last said something, and when that was. */
+  /** The leader's log end at the follower's last acknowledgement, and the time of that acknowledgement. */
   seenEnd: Position
   seenMs: number
 }
 
-/** A leader's followers, in one epoch. */
+/** Tracks when each of a leader's followers was last caught up, within one epoch. */
 export class FollowerLags {
   readonly #sinceMs: number
   readonly #lags = new Map<NodeId, Lag>()
-  /** Those that could not be reached at some time since the election: they count for what they hold alone. */
+  /** Followers that have been down at some time since the election. They get no grace period. */
   readonly #wereAway = new Set<NodeId>()
 
   constructor(nowMs: number) {
@@ -48,7 +48,7 @@ export class FollowerLags {
     lag.seenMs = nowMs
   }
 
-  /** The leader appends: who held everything did so until now, however long nobody had anything to say. */
+  /** Called before the leader appends. Followers that were caught up stayed so until now, however long the log was idle. */
   appending(nowMs: number): void {
     for (const lag of this.#lags.values()) {
       if (!lag.holdsAll) continue
@@ -57,19 +57,19 @@ export class FollowerLags {
     }
   }
 
-  /** When it last held everything; undefined: not in this epoch, or not since it could not be reached. */
+  /** When the follower was last caught up. Undefined if it has not been in this epoch, or not since it was last down. */
   caughtUpMs(node: NodeId): number | undefined {
     const caughtUpMs = this.#lags.get(node)?.caughtUpMs
     return caughtUpMs === -Infinity ? undefined : caughtUpMs
   }
 
-  /** It can't be reached: what it held says nothing about when it is back. */
+  /** Forgets the progress of an unreachable follower, because it may come back with less. */
   down(node: NodeId): void {
     this.#lags.delete(node)
     this.#wereAway.add(node)
   }
 
-  /** `caughtUp`: it holds everything now. */
+  /** Whether the follower is in sync. `caughtUp` means that it has the whole log now. */
   inSync(node: NodeId, options: { caughtUp: boolean; nowMs: number; lagMsMax: number }): boolean {
     if (options.caughtUp) return true
     if (options.nowMs - this.#sinceMs <= GRACE_MS && !this.#wereAway.has(node)) return true
@@ -100,7 +100,7 @@ export function sameLagging(a: LaggingByGroup, b: LaggingByGroup): boolean {
   return true
 }
 
-/** u32 count, then for each group its id, u8 count and the lagging nodes. */
+/** Writes a u32 count, then for each group its id, a u16 count and the lagging nodes. */
 export function encodeLagging(writer: Writer, lagging: LaggingByGroup): void {
   writer.uint32(lagging.size)
   for (const [group, nodes] of lagging) {

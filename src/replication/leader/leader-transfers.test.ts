@@ -1,4 +1,4 @@
-// Leaderships that move on purpose: to whom, how it is known that they did, and what is said where they did not (thesis 3.10).
+// Tests leadership transfers: the choice of target, how success is detected, and the outcomes of failure (thesis 3.10).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -18,7 +18,7 @@ interface Leader {
   readonly epoch: LeaderEpoch
 }
 
-/** Node 1. Unless told otherwise it leads its groups, with everything on 2 and 3. */
+/** Node 1. By default it leads its groups, and nodes 2 and 3 are caught up. */
 class Node {
   readonly time = new FakeClock()
   readonly groups: LoneGroup[]
@@ -26,7 +26,7 @@ class Node {
   readonly asked: string[] = []
   readonly malformed: string[] = []
   answer: () => Promise<Uint8Array> = () => Promise.resolve(Uint8Array.of(0))
-  /** Of the groups that this node does not lead. */
+  /** The leader of the groups that this node does not lead. */
   leader: Leader | undefined
   handler: CallHandler | undefined
   readonly transfers: LeaderTransfers
@@ -61,12 +61,12 @@ class Node {
     return this.groups[0]!
   }
 
-  /** The outcome, once it is known. */
+  /** Starts a transfer. `outcome` is set once it is known. */
   transfer(to: NodeId): { outcome: TransferOutcome | undefined } {
     return follow(this.transfers.transfer(this.group.group.id, to))
   }
 
-  /** The target was elected, as this replica hears from it. */
+  /** Notifies this replica that the target was elected. */
   elected(node: NodeId, epoch = 3): void {
     this.leader = { nodeId: node, epoch: asLeaderEpoch(epoch) }
     this.group.receive(node, { kind: 'higher-term', term: asLeaderEpoch(epoch) })
@@ -95,7 +95,7 @@ const timeoutsNow = (group: LoneGroup): number[] =>
     .filter(({ message }) => message.kind === 'timeout-now')
     .map(({ to }) => to)
 
-test('the target is told to campaign; it is done when it leads', async () => {
+test('the target is told to campaign, and the transfer is done when it leads', async () => {
   const node = leading()
   const moving = node.transfer(two)
   await node.time.advance(50)
@@ -106,7 +106,7 @@ test('the target is told to campaign; it is done when it leads', async () => {
   assert.equal(node.time.timerCount, 0)
 })
 
-test('nobody waits for a target that has begun to stop', async () => {
+test('a transfer does not wait for a target that has begun to stop', async () => {
   const node = leading()
   const moving = node.transfer(two)
   node.unfit.add(2)
@@ -114,7 +114,7 @@ test('nobody waits for a target that has begun to stop', async () => {
   assert.equal(moving.outcome, 'timed-out')
 })
 
-test('what leads already is done; what nobody leads can not be moved', async () => {
+test('a transfer to the current leader is done at once, and one without a leader fails', async () => {
   const node = leading()
   assert.equal(await node.transfers.transfer(node.group.group.id, one), 'done')
   const follower = new Node(new LoneGroup())
@@ -124,7 +124,7 @@ test('what leads already is done; what nobody leads can not be moved', async () 
   assert.deepEqual(follower.asked, [])
 })
 
-test('the leader is asked, wherever it is; it has twice the time', async () => {
+test('a transfer is forwarded to a remote leader, with twice the timeout', async () => {
   const node = new Node(new LoneGroup())
   node.leader = { nodeId: three, epoch: asLeaderEpoch(1) }
   const { id } = node.group.group
@@ -142,7 +142,7 @@ test('the leader is asked, wherever it is; it has twice the time', async () => {
   }
 })
 
-test('another node is answered with the outcome', async () => {
+test('a transfer requested by another node responds with the outcome', async () => {
   const node = leading()
   node.unfit.add(2)
   assert.deepEqual(await node.serve(2), Uint8Array.of(2))
@@ -160,7 +160,7 @@ const UNFIT: Readonly<Record<string, (node: Node) => void>> = {
   'it can not be reached': (node) => node.group.goesDown(2),
 }
 for (const [why, happens] of Object.entries(UNFIT)) {
-  test(`nothing is tried with a target that can't take over: ${why}`, async () => {
+  test(`no transfer is attempted to a target that cannot take over: ${why}`, async () => {
     const node = leading()
     happens(node)
     const moving = node.transfer(two)
@@ -170,7 +170,7 @@ for (const [why, happens] of Object.entries(UNFIT)) {
   })
 }
 
-test('another is elected instead, the group is gone, the transfer is called off, or nothing is heard of it', async () => {
+test('a transfer fails if another node is elected, the group is gone, it is cancelled or it times out', async () => {
   const instead = leading()
   const other = instead.transfer(two)
   instead.elected(three)
@@ -199,7 +199,7 @@ test('another is elected instead, the group is gone, the transfer is called off,
   assert.equal(unheard.outcome, 'timed-out')
 })
 
-test('who asks for a transfer that is under way hears of that; to another node it is tried afterwards', async () => {
+test('a request for a transfer in progress shares its outcome, and one to another target runs afterwards', async () => {
   const node = leading()
   const first = node.transfer(two)
   const same = node.transfer(two)
@@ -215,7 +215,7 @@ test('who asks for a transfer that is under way hears of that; to another node i
   assert.equal(other.outcome, 'done')
 })
 
-test('a node that ends says of what is under way that it is not known, and begins nothing', async () => {
+test('closing ends transfers in progress with an unknown outcome, and starts no new ones', async () => {
   const node = leading()
   const moving = node.transfer(two)
   node.transfers.close()
@@ -227,7 +227,7 @@ test('a node that ends says of what is under way that it is not known, and begin
   assert.equal(again.outcome, 'not-leader')
 })
 
-test('a node hands over what it leads, each to the first in order that can take it', async () => {
+test('a node hands each leadership to the first eligible voter in preferred order', async () => {
   const [a, b] = [new LoneGroup().established(), new LoneGroup().established()]
   const others = [new LoneGroup(), new LoneGroup({ voters: 1, up: [] })]
   others[1]!.sync()
@@ -249,7 +249,7 @@ test('a node hands over what it leads, each to the first in order that can take 
   assert.deepEqual(timeoutsNow(b), [3])
 })
 
-test('handing over ends after its time, with nothing begun later', async () => {
+test('a handover ends at its deadline, and starts no transfer after it', async () => {
   const node = leading()
   let over = false
   void node.transfers.handOver({ withinMs: 500 }).then(() => (over = true))
@@ -263,7 +263,7 @@ test('handing over ends after its time, with nothing begun later', async () => {
   assert.deepEqual(timeoutsNow(late.group), [])
 })
 
-test('one leadership is moved away where it can go; who does not lead has none', async () => {
+test('moveAway transfers one leadership if a target exists, and does nothing on a follower', async () => {
   const node = leading()
   node.unfit.add(2)
   node.unfit.add(3)
@@ -283,14 +283,14 @@ test('one leadership is moved away where it can go; who does not lead has none',
   )
 })
 
-test('a request for a group by another name finds nothing to move', async () => {
+test('a request for an unknown group transfers nothing', async () => {
   const node = leading()
   node.leader = undefined
   node.group.receive(two, { kind: 'higher-term', term: asLeaderEpoch(3) })
   assert.equal(await node.transfers.transfer(asLogId('other'), two), 'not-leader')
 })
 
-test('one that took a group over is asked first again', async () => {
+test('a voter that took a group over is the first choice again', async () => {
   const node = leading()
   const { group } = node.group
   const moving = node.transfer(two)
@@ -304,13 +304,13 @@ test('one that took a group over is asked first again', async () => {
   assert.deepEqual(timeoutsNow(node.group), [2])
 })
 
-test('where the first that can take a group does not, the next is asked', async () => {
+test('if the first eligible voter does not take a group, the next is tried', async () => {
   const node = leading()
   const { group } = node.group
   node.transfers.moveAway(group)
   await node.time.advance(2 * TRANSFER_MS)
   assert.deepEqual(timeoutsNow(node.group), [2])
-  // Its replica may be damaged too, or lack its snapshot, which nobody here knows.
+  // The target's replica may be damaged too, or lack its snapshot, which this node cannot know.
   node.transfers.moveAway(group)
   await node.time.advance(2 * TRANSFER_MS)
   assert.deepEqual(timeoutsNow(node.group), [3])
@@ -319,7 +319,7 @@ test('where the first that can take a group does not, the next is asked', async 
   assert.deepEqual(timeoutsNow(node.group), [2])
 })
 
-test('a follower that came back without its log is not asked, whatever it held before', async () => {
+test('a follower that came back without its log is not a target, whatever it had before', async () => {
   const node = leading()
   const { group } = node
   group.goesDown(2)

@@ -1,5 +1,5 @@
-// Leaderships that move on purpose (thesis 3.10): the leader lets the other catch up, tells it to campaign at once, and loses to
-// it. Nothing is at risk: it is an election like any other, only that everyone is there for it.
+// Leadership transfer (thesis 3.10). The leader lets the target catch up, tells it to campaign at once, and loses the election to it.
+// That is safe, because it is an ordinary election.
 
 import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
 import { asNodeId } from '../../base/brand.ts'
@@ -14,17 +14,18 @@ import type { RaftGroup } from '../group/group.ts'
 import { readGroupId } from '../group/group-id.ts'
 
 /**
+ * The result of a leadership transfer.
  * - `done`: the target leads.
- * - `not-leader`: nobody is known to lead, or somebody else took over meanwhile.
- * - `target-unfit`: it is no voter, down, suspect, behind, or its disk stalls or is full; nothing was tried.
- * - `timed-out`: the target did not take it; whether it still will is not known.
+ * - `not-leader`: no leader is known, or another node took over meanwhile.
+ * - `target-unfit`: the target is not a voter, or is down, suspect or behind, or its disk is stalled or full. Nothing was attempted.
+ * - `timed-out`: the target has not taken over, but it still might.
  */
 export type TransferOutcome = 'done' | 'not-leader' | 'target-unfit' | 'timed-out'
 
-/** By their numbers in answers: never changed. */
+/** An outcome's index is its wire number, so never reorder this list. */
 const OUTCOMES: readonly TransferOutcome[] = ['done', 'not-leader', 'target-unfit', 'timed-out']
 
-/** To the leader of a group: hand it over to the node `to`. */
+/** Asks a group's leader to transfer its leadership to the node `to`. */
 export const TRANSFER_RPC = defineRpc({
   name: 'TRANSFER',
   since: Level.FIRST,
@@ -46,17 +47,17 @@ export interface TransferNode {
   readonly clock: Clock
   readonly timers: Timers
   readonly calls: RpcTransport
-  /** How long a group lets a transfer take. */
+  /** The timeout of a transfer. */
   readonly timing: Pick<RaftTiming, 'transferMs'>
   get(id: LogId): RaftGroup | undefined
   groups(): Iterable<RaftGroup>
   leaderOf(id: LogId): { readonly nodeId: NodeId; readonly epoch: LeaderEpoch } | undefined
-  /** Up, and its disk answers and has room (law R8). */
+  /** True if the node is up, and its disk is responsive and not full (law R8). */
   isLeaderEligible(node: NodeId): boolean
 }
 
 const WATCH_MS = 10
-/** A follower that held everything so long ago catches up at once. */
+/** A target must have been caught up this recently, so that it can catch up again at once. */
 const BEHIND_MS_MAX = 1_000
 const AT_ONCE_MAX = 64
 
@@ -72,7 +73,7 @@ interface Moving {
 export class LeaderTransfers {
   readonly #node: TransferNode
   readonly #moving = new Map<LogId, Moving>()
-  /** Those that did not take the group when it was their turn: they may have reasons that nobody here knows. */
+  /** Targets to which a transfer has timed out. They are tried last, since they may have a problem that this node cannot see. */
   readonly #declined = new WeakMap<RaftGroup, Set<NodeId>>()
   #watching: Timer | undefined
   #closed = false
@@ -82,7 +83,7 @@ export class LeaderTransfers {
     TRANSFER_RPC.serve(node.calls, ({ id, to }) => this.#here(id, to))
   }
 
-  /** Wherever the group is led. Resolves when the target leads, or it is clear that it will not, within some seconds. */
+  /** Transfers the group's leadership, whichever node has it. Resolves within a few seconds, when the target leads or clearly will not. */
   async transfer(id: LogId, to: NodeId): Promise<TransferOutcome> {
     const leader = this.#node.leaderOf(id)?.nodeId
     if (leader === undefined) return 'not-leader'
@@ -93,8 +94,8 @@ export class LeaderTransfers {
   }
 
   /**
-   * Every leadership of this node that one of the nodes can take goes to the first of its voters that can. Resolves when all
-   * have moved or failed to, or after the time.
+   * Transfers each of this node's leaderships to the first allowed voter that can take it. Resolves when all transfers have ended, or
+   * after `withinMs`.
    */
   async handOver(options: { readonly withinMs: number; readonly allowed?: (node: NodeId) => boolean }): Promise<void> {
     const { withinMs, allowed = () => true } = options
@@ -110,15 +111,15 @@ export class LeaderTransfers {
     await raceTimeout(this.#node.timers, Promise.all(moves), withinMs)
   }
 
-  /** One group's leadership goes where it can, if it can; whether it did shows in the group. */
+  /** Starts a transfer of one group's leadership if there is a target, without waiting for the outcome. */
   moveAway(group: RaftGroup): void {
     const to = this.targetOf(group, () => true)
     if (to !== undefined) void this.#here(group.id, to)
   }
 
   /**
-   * The first voter, in preferred order, that can take the group over from this node, and has not failed to; where all have, the
-   * first again. None where it does not lead.
+   * Returns the first voter, in preferred order, that can take over and has not failed to before. If all have failed, it starts again
+   * with the first. Undefined if there is none, as when this node does not lead.
    */
   targetOf(group: RaftGroup, allowed: (node: NodeId) => boolean): NodeId | undefined {
     const able = group.voters.map(({ nodeId }) => nodeId).filter((node) => allowed(node) && this.#canTake(group, node))
@@ -143,7 +144,7 @@ export class LeaderTransfers {
     this.#moving.clear()
   }
 
-  /** Only a leader knows of anybody who is caught up. */
+  /** Always false on a follower, because only a leader tracks who is caught up. */
   #canTake(group: RaftGroup, node: NodeId): boolean {
     const isVoter = group.voters.some(({ nodeId }) => nodeId === node)
     return isVoter && this.#node.isLeaderEligible(node) && group.followers.isCaughtUp(node, BEHIND_MS_MAX)
@@ -198,7 +199,7 @@ export class LeaderTransfers {
   #outcomeOf(id: LogId, { group, to, epoch, untilMs }: Moving): TransferOutcome | undefined {
     if (this.#node.get(id) !== group) return 'not-leader'
     const { raft } = group
-    // It called the transfer off: the target went away, or took too long. Or it was elected anew.
+    // The leader cancelled the transfer because the target went down or took too long, or it was re-elected.
     if (raft.acceptsAppends) return 'timed-out'
     const leader = this.#node.leaderOf(id)
     if (leader !== undefined && leader.epoch > epoch) {

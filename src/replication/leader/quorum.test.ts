@@ -1,4 +1,4 @@
-// How far the voters of a group are: as its leader knows it, and as another node hears it.
+// Tests DescribeQuorum, both on the leader and when forwarded from another node.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -44,7 +44,7 @@ class Node {
   }
 }
 
-test('a leader says how far each voter is, when it was heard of and when it held everything', async () => {
+test("a leader reports each voter's log end, last contact and last caught-up time", async () => {
   const group = new LoneGroup().established()
   group.write()
   group.nowMs += 500
@@ -63,7 +63,7 @@ test('a leader says how far each voter is, when it was heard of and when it held
   ])
 })
 
-test('of a voter that has acknowledged nothing yet, or is gone, nothing is known but what it held', async () => {
+test('a voter that has not acknowledged yet or is down is reported with only its known log end', async () => {
   const group = new LoneGroup({ up: [2] }).established()
   group.comesUp(3)
   group.goesDown(2)
@@ -74,7 +74,7 @@ test('of a voter that has acknowledged nothing yet, or is gone, nothing is known
   ])
 })
 
-test('another node asks the leader, and hears the same; where nobody leads there is nobody to ask', async () => {
+test('another node gets the same description from the leader, and none if there is no leader', async () => {
   const leader = new Node(new LoneGroup().established(), 1)
   const other = new Node(new LoneGroup(), 3)
   other.answer = () => leader.handler!(asNodeId(2), Buffer.from('fake'))
@@ -85,7 +85,7 @@ test('another node asks the leader, and hears the same; where nobody leads there
   assert.equal(other.asked.length, 1)
 })
 
-test('who leads no more, or has no such group, knows of no quorum', async () => {
+test('a node that no longer leads, or lacks the group, describes no quorum', async () => {
   const follower = new Node(new LoneGroup(), 1)
   assert.equal(await follower.describe(), undefined)
   const other = new Node(new LoneGroup(), 3)

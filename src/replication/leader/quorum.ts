@@ -1,4 +1,4 @@
-// How far the voters of a group are, as its leader knows it, told to any node (KIP-595, DescribeQuorum).
+// Describes the replication progress of a group's voters, as its leader sees it, to any node (KIP-595, DescribeQuorum).
 
 import type { LogId, NodeId, Offset } from '../../base/brand.ts'
 import { comparePositions } from '../../base/position.ts'
@@ -15,11 +15,11 @@ import type { TransferNode } from './leader-transfers.ts'
 const quorumVoter = json.object({
   nodeId: json.integer,
   directoryId: json.string,
-  /** Exclusive, durable, verified by this leader; -1: nothing was acknowledged to it yet. */
+  /** The exclusive end of the voter's durable log, as verified by this leader. -1 if it has not acknowledged to this leader yet. */
   logEnd: json.integer,
-  /** Wall clock of the leader; -1: not known. */
+  /** When the voter was last heard from, by the leader's wall clock. -1 if unknown. */
   lastHeardMs: json.number,
-  /** When it last held everything. */
+  /** When the voter was last fully caught up. */
   caughtUpMs: json.number,
 })
 
@@ -27,7 +27,7 @@ const quorumDescription = json.object({
   leader: json.integer,
   leaderEpoch: json.integer,
   highWatermark: json.integer,
-  /** Of both sets during a change. */
+  /** During a voter change, this includes both sets. */
   voters: json.array(quorumVoter),
   /** The learners; absent if there are none. */
   observers: json.optional(json.array(quorumVoter)),
@@ -57,7 +57,7 @@ export class QuorumDescriptions {
     QUORUM_RPC.serve(node.calls, (id) => ({ version: VERSION, quorum: this.#here(id) ?? null }))
   }
 
-  /** Undefined: nobody is known to lead it, or its leader does not answer. */
+  /** Returns undefined if no leader is known or the leader does not respond. */
   async describe(id: LogId): Promise<QuorumDescription | undefined> {
     const leader = this.#node.leaderOf(id)?.nodeId
     if (leader === undefined) return undefined
@@ -95,7 +95,7 @@ export class QuorumDescriptions {
     const caughtUpMs = group.followers.caughtUpMs(node)
     return {
       logEnd,
-      // Heartbeats of the node stand for all of its groups.
+      // The node's heartbeats count for all of its groups.
       lastHeardMs: progress?.follows === true ? nowMs : -1,
       caughtUpMs: caughtUpMs === undefined ? -1 : nowMs - Math.round(clock.monotonicMs() - caughtUpMs),
     }

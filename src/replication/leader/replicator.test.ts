@@ -1,4 +1,4 @@
-// A leader's sending side, message by message: how much is on the way, what comes from the disk, and what was overtaken meanwhile.
+// Tests a leader's sending side, message by message: the in-flight window, reads from disk, and reads that become stale.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,13 +7,13 @@ import { StoreError } from '../../storage/store.ts'
 import { at } from '../testing/fake-log.ts'
 import { LoneGroup } from '../testing/lone-group.ts'
 
-/** What is settled goes on. */
+/** Lets the callbacks of settled promises run. */
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
 const MIB = 1 << 20
 const term = asLeaderEpoch
 
-/** Of what went to a follower since the last call: where it begins, and how many records it has. */
+/** Returns the first offset and record count of each append sent to the follower since the last call. */
 function takeSentTo(group: LoneGroup, to: number): string[] {
   return group
     .takeSent()
@@ -25,7 +25,7 @@ function takeSentTo(group: LoneGroup, to: number): string[] {
     })
 }
 
-/** Leads, established; a dozen records of 1 MiB each follow, and as many of them as may have left. */
+/** An established leader with a dozen further records of 1 MiB each, sent as far as the window allows. */
 function withFullWindow(): LoneGroup {
   const group = new LoneGroup().established()
   for (let i = 0; i < 12; i++) group.write(MIB)
@@ -33,9 +33,9 @@ function withFullWindow(): LoneGroup {
   return group
 }
 
-// How much is on the way
+// The in-flight window
 
-test('a follower has 8 MB on the way at most; what it acknowledges makes room', () => {
+test('a follower has at most 8 MB in flight, and acknowledgements free the window', () => {
   const group = withFullWindow()
   const first = ['6 + 1', '7 + 1', '8 + 1', '9 + 1', '10 + 1', '11 + 1', '12 + 1', '13 + 1']
   assert.deepEqual(takeSentTo(group, 2), first)
@@ -53,7 +53,7 @@ test('a follower has 8 MB on the way at most; what it acknowledges makes room', 
   assert.equal(takeSentTo(group, 2).length, 8)
 })
 
-test('small records go together, in memory, in the turn in which they are asked for', () => {
+test('small records are sent together, from memory, in the turn in which they are appended', () => {
   const group = new LoneGroup().established()
   for (let i = 0; i < 5; i++) group.write()
   group.group.pump()
@@ -84,7 +84,7 @@ const LOST: Readonly<Record<string, (group: LoneGroup) => void>> = {
   },
 }
 for (const [what, happens] of Object.entries(LOST)) {
-  test(`what was on its way to a follower is lost where ${what}`, () => {
+  test(`appends in flight to a follower are forgotten if ${what}`, () => {
     const group = withFullWindow()
     group.takeSent()
     happens(group)
@@ -93,7 +93,7 @@ for (const [what, happens] of Object.entries(LOST)) {
   })
 }
 
-test('what was on its way when a follower had to begin anew takes no room any more', () => {
+test("appends in flight no longer occupy the window after a follower's log is reset", () => {
   const group = new LoneGroup().established()
   const takeSent = () => group.takeSent().filter(({ to }) => to === 2)
   for (let i = 0; i < 4; i++) group.write(MIB)
@@ -102,13 +102,13 @@ test('what was on its way when a follower had to begin anew takes no room any mo
   for (const follower of [2, 3]) group.ack(follower)
   group.group.pump()
   takeSent()
-  // Follower 2 was slow to make these durable.
+  // Follower 2 is slow to sync these.
   for (let i = 0; i < 7; i++) group.write(MIB)
   group.group.pump()
   group.sync()
   group.ack(3)
   assert.equal(takeSent().filter(({ bytes }) => bytes.length > 0).length, 7)
-  // A compaction that began while the follower was away ends now.
+  // A compaction that began while the follower was down ends now.
   group.log.tombstonesRemovedBelow = group.raft.end.offset
   group.write()
   group.sync()
@@ -119,7 +119,7 @@ test('what was on its way when a follower had to begin anew takes no room any mo
   assert.deepEqual(install, ['install'])
   for (let i = 0; i < 20; i++) group.write(MIB)
   group.sync()
-  // It begins anew before any of the seven is durable there, and takes what comes.
+  // The follower resets its log before any of the seven is durable, and accepts what follows.
   const begunBelow = group.log.tombstonesRemovedBelow
   const sent: number[] = []
   let held = at(1, 0)
@@ -135,11 +135,11 @@ test('what was on its way when a follower had to begin anew takes no room any mo
     }
   }
   assert.deepEqual(held, group.raft.end)
-  // A whole window, and then another.
+  // Two full windows.
   assert.deepEqual(sent.slice(0, 2), [9, 9])
 })
 
-test('any other message leaves what is on the way where it is', () => {
+test('other messages leave the in-flight window unchanged', () => {
   const group = withFullWindow()
   group.takeSent()
   group.receive(2, { kind: 'vote-refusal', term: term(2) })
@@ -147,7 +147,7 @@ test('any other message leaves what is on the way where it is', () => {
   assert.deepEqual(group.takeSent(), [])
 })
 
-test('what the connection does not take is sent once it does', () => {
+test('an append that the connection refuses is sent after it drains', () => {
   const group = new LoneGroup().established()
   group.takes = () => false
   group.write()
@@ -160,7 +160,7 @@ test('what the connection does not take is sent once it does', () => {
 
 // From the disk
 
-/** Leads, established; what is written goes to the disk at once. */
+/** An established leader whose records are evicted from memory at once. */
 function onDisk(records: number, voters = 3): LoneGroup {
   const up = Array.from({ length: voters - 1 }, (_, i) => i + 2)
   const group = new LoneGroup({ voters, up }).established()
@@ -192,7 +192,7 @@ test('the disk is read for two followers at once at most', async () => {
   assert.equal(group.log.reads.length, 2)
 })
 
-test('a read that its follower has overtaken is not sent: it goes on from where that is', async () => {
+test("a read that the follower has overtaken is discarded, and sending resumes at the follower's position", async () => {
   const group = onDisk(3)
   group.group.pump()
   group.ack(2, { durable: at(2, 8) })
@@ -204,7 +204,7 @@ test('a read that its follower has overtaken is not sent: it goes on from where 
   assert.deepEqual(takeSentTo(group, 2), ['8 + 1'])
 })
 
-test('a read for a follower that has everything by now is not sent', async () => {
+test('a read is discarded if the follower has caught up meanwhile', async () => {
   const group = onDisk(3)
   group.group.pump()
   group.ack(2)
@@ -231,7 +231,7 @@ test('a read for a connection that ended meanwhile is not sent', async () => {
   assert.deepEqual(takeSentTo(group, 2), ['6 + 3'])
 })
 
-test('a read that ends after the group is not sent', async () => {
+test('a read that completes after the group has closed is not sent', async () => {
   const group = onDisk(3)
   group.group.pump()
   group.group.close()
@@ -241,7 +241,7 @@ test('a read that ends after the group is not sent', async () => {
   assert.deepEqual(group.takeTrace(), [])
 })
 
-test('what was read is read again where the connection did not take it', async () => {
+test('batches are read again if the connection refused them', async () => {
   const group = onDisk(3)
   group.group.pump()
   group.takes = () => false
@@ -255,7 +255,7 @@ test('what was read is read again where the connection did not take it', async (
   assert.deepEqual(takeSentTo(group, 2), ['6 + 3'])
 })
 
-test('a follower whose place went from the disk is installed, whether that shows before the read or in it', async () => {
+test('a follower whose position is no longer on disk gets an install, whether detected before or during the read', async () => {
   for (const shows of ['before', 'after', 'offset-out-of-range', 'not-local'] as const) {
     const group = onDisk(3)
     group.sync()
@@ -272,14 +272,14 @@ test('a follower whose place went from the disk is installed, whether that shows
     assert.ok(!group.trace.some((line) => line.includes('failed')))
     if (fails) assert.ok(group.trace.includes('dirty'))
     group.group.pump()
-    // Whether there is a snapshot takes a look at the disk.
+    // Looking for a snapshot is asynchronous.
     await turn()
     group.group.pump()
     assert.deepEqual(takeSentTo(group, 2), ['install'])
   }
 })
 
-test('damage stops a read; it goes on when the damage is healed', async () => {
+test('damage stops a read, which resumes after the repair', async () => {
   const group = onDisk(3)
   group.group.pump()
   group.takeTrace()
@@ -300,9 +300,9 @@ test('a read that fails for any other reason ends the process', async () => {
   assert.deepEqual(group.takeTrace(), ['a read of fake failed: Error: broken'])
 })
 
-// What followers share, and what need not be said at once
+// Shared frames and delayed commits
 
-test('followers at one place share one read, which is given back when both have taken it', () => {
+test('followers at the same position share one read, which is released when both connections have consumed it', () => {
   const group = new LoneGroup().established()
   const before = group.log.lent
   group.write()
@@ -319,7 +319,7 @@ test('followers at one place share one read, which is given back when both have 
   assert.equal(group.log.lent, before, 'what no lane took is given back, too')
 })
 
-test('followers at different places, or of which one is asked, get frames of their own', () => {
+test('followers get separate frames if their positions differ or one is being probed', () => {
   const group = new LoneGroup().established()
   let taken = 0
   group.takes = () => taken++ !== 1
@@ -347,7 +347,7 @@ test('followers at different places, or of which one is asked, get frames of the
   ])
 })
 
-/** A record is committed, and no follower has heard so. */
+/** A record is committed, and no follower knows that yet. */
 function withNewCommit(commitMayWait: boolean): LoneGroup {
   const group = new LoneGroup({ commitMayWait }).established()
   group.write()
@@ -362,7 +362,7 @@ function withNewCommit(commitMayWait: boolean): LoneGroup {
 const commitsSent = (group: LoneGroup): number[] =>
   group.takeSent().flatMap(({ message }) => (message.kind === 'append' ? message.commit.offset : []))
 
-test('a commit is told at once, unless it may wait: then later, or with the next records', () => {
+test('a commit is sent at once or, if it may wait, later or with the next records', () => {
   const urgent = withNewCommit(false)
   urgent.group.pump()
   assert.deepEqual(commitsSent(urgent), [7, 7])
@@ -378,7 +378,7 @@ test('a commit is told at once, unless it may wait: then later, or with the next
   assert.deepEqual(commitsSent(busy), [])
 })
 
-test('a commit that waits is not told by a replica that has closed meanwhile', () => {
+test('a delayed commit is not sent if the replica has closed meanwhile', () => {
   const group = withNewCommit(true)
   group.group.pump()
   group.group.close()
@@ -386,7 +386,7 @@ test('a commit that waits is not told by a replica that has closed meanwhile', (
   assert.deepEqual(commitsSent(group), [])
 })
 
-test('a new epoch, a question and a log start never wait with the commit', () => {
+test('a new epoch, a probe and a log start are never delayed like a commit', () => {
   const elected = new LoneGroup({ commitMayWait: true })
   elected.lead()
   elected.takeSent()

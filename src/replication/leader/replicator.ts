@@ -17,7 +17,7 @@ import type { GroupSender } from '../group/group-sender.ts'
 import { OutgoingInstalls } from '../catch-up/outgoing-installs.ts'
 import { SendWindow } from './send-window.ts'
 
-/** The batches of one append have at most this size, but an append has at least one batch. */
+/** The size limit of one append's batches. An append always has at least one batch, even a larger one. */
 const MESSAGE_BYTES_MAX = 1 << 20
 
 interface Peer {
@@ -56,7 +56,7 @@ export class Replicator {
   readonly #defer: (to: NodeId) => void
   readonly #installs: OutgoingInstalls
   readonly #peers = new Map<NodeId, Peer>()
-  /** Built during the current `pump`, in which the core's log and commit don't change. */
+  /** The frames built during the current `pump`, in which the core's log and commit do not change. */
   readonly #frames: AppendFrame[] = []
   #fresh: FreshBatches | undefined
   #promptEpoch: LeaderEpoch | undefined
@@ -80,7 +80,7 @@ export class Replicator {
     else if (this.#raft.followers.size > 0) this.#fresh = new FreshBatches(batches, from, end)
   }
 
-  /** There may be something to send. After most acknowledgements that is only the commit, which needs no `pump` if it may wait. */
+  /** Schedules sending. After most acknowledgements only the commit is new, which needs no `pump` if it may be delayed. */
   wake(): void {
     // Only a `pump` frees the fresh batches, even if every follower is down.
     const commitWaits = this.#fresh === undefined ? this.#commitDelay : undefined
@@ -92,7 +92,7 @@ export class Replicator {
     this.#pumpAll(this.#commitDelay)
   }
 
-  /** Until this leader epoch ends, followers hear of each commit at once, because consumers fetch from them. */
+  /** Sends each commit at once for the rest of this leader epoch, because consumers fetch from followers. */
   sendCommitsPromptly(): void {
     if (this.#promptEpoch === this.#raft.term) return
     this.#promptEpoch = this.#raft.term
@@ -118,7 +118,7 @@ export class Replicator {
     if (throttledBytes > 0) this.#catchUp.acknowledged(node, throttledBytes)
   }
 
-  /** Whatever is in flight to the node is lost. */
+  /** Forgets everything in flight to the node, because it is lost. */
   forget(node: NodeId): void {
     this.#peers.get(node)?.window.clear()
     this.#peers.delete(node)
@@ -132,7 +132,7 @@ export class Replicator {
     this.#installs.forgetAll()
   }
 
-  /** The follower lost its snapshot: it gets this replica's, and keeps its log. */
+  /** Sends this replica's snapshot to a follower that lost its own. The follower keeps its log. */
   sendSnapshot(node: NodeId): void {
     this.#peer(node).snapshotAsked = true
     this.#again()
@@ -164,7 +164,7 @@ export class Replicator {
     return this.#raft.followers.get(node)?.logStartSent === this.#raft.appendFields.logStart
   }
 
-  /** False: stop pumping for now. */
+  /** Returns false if pumping should stop for now. */
   #throttleAndSend(node: NodeId, peer: Peer, plan: AppendPlan): boolean {
     const sides = plan.from < plan.below ? this.#catchUp.throttleOf(node, plan.from) : undefined
     if (sides === undefined) {
@@ -174,7 +174,10 @@ export class Replicator {
     return permit !== undefined && this.#readAndSend(node, peer, plan, permit)
   }
 
-  /** Sends this turn's batches, or the commit alone. True: they are sent, and nothing is left for this follower. */
+  /**
+   * Sends this turn's batches, or just the commit, in the batched frame. Returns true if they were sent, which leaves nothing more to
+   * send.
+   */
   #sendBatched(node: NodeId, peer: Peer, plan: AppendPlan): boolean {
     const fresh = this.#fresh?.carryOut(plan) === true ? this.#fresh : undefined
     if (fresh === undefined && plan.from < plan.below) return false
@@ -194,7 +197,7 @@ export class Replicator {
     const read = () => this.#stored.read({ from, below, maxBytes })
     let bytes: StoredBytes | Promise<StoredBytes>
     try {
-      // A read from disk waits for its turn.
+      // Reads from disk are queued in the node's scheduler.
       bytes =
         from >= this.#stored.memoryStart
           ? read()
@@ -220,7 +223,7 @@ export class Replicator {
   ): void {
     peer.reading = false
     if (this.#peers.get(node) !== peer) return permit?.release()
-    // Compaction may have removed tombstones during the read, and then the plan is another (law R10).
+    // Plan again, because compaction may have removed tombstones during the read (law R10).
     const now = this.#next(node)
     const same = now?.kind === 'append' && comparePositions(now.prev, plan.prev) === 0
     if (!same) permit?.release()

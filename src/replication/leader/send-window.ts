@@ -46,7 +46,7 @@ export class SendWindow {
   #remove(oldest: InFlight): void {
     this.#oldest = oldest.next
     if (oldest.next === undefined) this.#newest = undefined
-    // A removed entry in the old generation would keep all its successors alive.
+    // Unlink it, because a removed entry in the GC's old generation would keep all its successors alive.
     oldest.next = undefined
     this.#bytes -= oldest.bytes
     oldest.permit?.release()

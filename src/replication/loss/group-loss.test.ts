@@ -1,4 +1,4 @@
-// One replica is told that what it forgot is accepted as lost (decision 0023): what it does, and whether it says that it is whole.
+// Tests how one replica accepts data loss (decision 0023), and whether it then reports itself as intact.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import { LoneGroup } from '../testing/lone-group.ts'
 
 const ERA = asLeaderEpoch(1_000_000)
 
-test('a suspect is whole from then on, and stands for election in the new era', () => {
+test('a suspect that accepts the loss is intact from then on, and starts an election in the new era', () => {
   const lone = new LoneGroup({ suspect: true })
   assert.equal(lone.group.acceptLoss(ERA), true)
   assert.equal(lone.group.lossState.suspect, false)
@@ -15,13 +15,13 @@ test('a suspect is whole from then on, and stands for election in the new era', 
   assert.equal(lone.lead().raft.term, ERA + 1)
 })
 
-test('one that is whole has nothing to accept: somebody else was there before', () => {
+test('an intact replica has no loss to accept, because it was already handled', () => {
   const { group } = new LoneGroup()
   assert.equal(group.acceptLoss(ERA), false)
   assert.equal(group.raft.term, 1)
 })
 
-test('R10: one whose log is not complete lets go of it, and has to be told once more', () => {
+test('R10: a replica with an incomplete log discards it, and needs a second call', () => {
   const lone = new LoneGroup({ suspect: true, end: 6 })
   lone.log.tombstonesRemovedBelow = asOffset(7)
   assert.equal(lone.group.acceptLoss(ERA), false)

@@ -18,7 +18,7 @@ export function lossReportOf({ raft, stored }: Replica): ReplicaReport {
   return sets === undefined ? state : { ...state, sets }
 }
 
-/** An empty `voters` makes this replica the sole voter. */
+/** Returns the Raft events that accept the loss. An empty `voters` makes this replica the sole voter. */
 export function acceptanceEvents(
   { raft, stored }: Replica,
   { nodeId, store, clock }: GroupNode,

@@ -1,4 +1,4 @@
-// A damaged replica and its leader, call by call: what is asked for, what is answered, and when it is given up (law R5).
+// Tests the repair of a damaged replica from its leader, RPC by RPC: the requests, the responses, and when repair is abandoned (law R5).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -15,19 +15,19 @@ import { CallMethod } from '../../peers/methods.ts'
 import { at, oneRecord } from '../testing/fake-log.ts'
 import { LoneGroup } from '../testing/lone-group.ts'
 
-/** Of an answer, before its batches. */
+/** The size of a response's header, before its batches. */
 const HEAD_BYTES = 9
 
-/** One node with one replica that may be sick; who leads is asked by `call`. */
+/** One node with one replica that may be damaged. Its leader is reached through `call`. */
 class Ward {
   readonly group: LoneGroup
   readonly healing: Healing
   /** The replica that the node has under the group's id. */
   present: LoneGroup | undefined
-  /** `from to` of what was asked, and whom. */
+  /** The requests sent, as `from to` and the node asked. */
   readonly asked: string[] = []
   answer: (body: Uint8Array) => Promise<Uint8Array> = () => Promise.resolve(new Uint8Array())
-  /** With every answer. */
+  /** Reported in every response. */
   tombstonesRemovedBelow = 0
   spared = false
   elsewhere = false
@@ -70,7 +70,7 @@ class Ward {
     return this.snapshotAnswer()
   }
 
-  /** The time to try again has come. */
+  /** Advances time to the next retry. */
   async retry(): Promise<void> {
     this.time.fireNext()
     await nextTurns(3)
@@ -81,13 +81,13 @@ class Ward {
     await nextTurns(3)
   }
 
-  /** How many bytes come, if any. */
+  /** Requests the range, and returns how many bytes the response has, if any. */
   async serve(from: number, to: number, more = 0): Promise<number[]> {
     const { length } = await this.#answerTo(from, to, more)
     return length === HEAD_BYTES ? [] : [length]
   }
 
-  /** Below what tombstones are gone, and whether node 3 can be spared. */
+  /** Returns a response's header: the offset below which tombstones were removed, and whether node 3 can be spared. */
   async head(): Promise<number[]> {
     const answer = Buffer.from(await this.#answerTo(10, 11, 0))
     return [Number(answer.readBigInt64BE()), answer[8]!]
@@ -112,7 +112,7 @@ class Ward {
   }
 }
 
-/** Follows node 2, with bytes 2 to 4 damaged. */
+/** A follower of node 2, with the range from 2 to 4 damaged. */
 function sick(): Ward {
   const group = new LoneGroup()
   group.append()
@@ -121,7 +121,7 @@ function sick(): Ward {
   return new Ward(group)
 }
 
-/** Leads, established, all of it on the disk, six small records and three that are too large for one answer. */
+/** An established leader with all records on disk: six small ones, and three that are too large for one response. */
 function leading(): Ward {
   const group = new LoneGroup().established()
   for (let i = 0; i < 3; i++) group.write(150 * 1024)
@@ -135,7 +135,7 @@ const records = (...offsets: number[]): Promise<Uint8Array> =>
 
 // Healing
 
-test('a damaged replica fetches the range from its leader, as often as it takes, and is whole', async () => {
+test('a damaged replica fetches the range from its leader, in as many requests as needed, and is intact again', async () => {
   const ward = sick()
   const answers = [records(2), records(3)]
   ward.answer = () => answers.shift()!
@@ -147,7 +147,7 @@ test('a damaged replica fetches the range from its leader, as often as it takes,
   assert.ok(ward.group.takeTrace().includes('dirty'))
 })
 
-test('healing begins once, however often damage is told, and again for damage after it', async () => {
+test('repair starts once, however often the damage is reported, and again for later damage', async () => {
   const ward = sick()
   const answered = Promise.withResolvers<Uint8Array>()
   ward.answer = () => answered.promise
@@ -163,7 +163,7 @@ test('healing begins once, however often damage is told, and again for damage af
   assert.equal(ward.group.log.damage, undefined)
 })
 
-test('what lies below the log start is not asked for: the leader has none of it', async () => {
+test('records below the log start are not requested, because the leader does not have them', async () => {
   const ward = sick()
   ward.group.log.advanceLogStart(asOffset(3))
   ward.answer = () => records(3)
@@ -171,7 +171,7 @@ test('what lies below the log start is not asked for: the leader has none of it'
   assert.deepEqual(ward.asked, ['3 to 4 of 2'])
 })
 
-test('without a leader elsewhere it waits; a damaged leader hands over and asks nobody', async () => {
+test('repair waits for a remote leader, and a damaged leader transfers its leadership instead of fetching', async () => {
   const ward = sick()
   ward.answer = () => records(2, 3)
   ward.group.goesDown(2)
@@ -194,7 +194,7 @@ const FRUITLESS: Readonly<Record<string, (ward: Ward) => void>> = {
   'the log is changed meanwhile': (ward) => (ward.group.log.changesOnRepair = 1),
 }
 for (const [what, happens] of Object.entries(FRUITLESS)) {
-  test(`it is tried again after a while where ${what}`, async () => {
+  test(`repair is retried after a delay if ${what}`, async () => {
     const ward = sick()
     ward.answer = () => records(2, 3)
     happens(ward)
@@ -209,7 +209,7 @@ for (const [what, happens] of Object.entries(FRUITLESS)) {
   })
 }
 
-test('nothing is repaired with an answer of nothing', async () => {
+test('an empty response repairs nothing', async () => {
   const ward = sick()
   await ward.heal()
   assert.ok(!ward.group.trace.some((line) => line.startsWith('repair')))
@@ -222,7 +222,7 @@ const ENDS: Readonly<Record<string, (ward: Ward) => void>> = {
   'another replica is in its place': (ward) => (ward.present = new LoneGroup()),
 }
 for (const [what, happens] of Object.entries(ENDS)) {
-  test(`healing ends where ${what}, with an answer on its way`, async () => {
+  test(`repair ends if ${what} while a response is in flight`, async () => {
     const ward = sick()
     const answered = Promise.withResolvers<Uint8Array>()
     ward.answer = () => answered.promise
@@ -238,21 +238,21 @@ for (const [what, happens] of Object.entries(ENDS)) {
   })
 }
 
-test('a node that ends begins no healing', async () => {
+test('a closing node starts no repair', async () => {
   const ward = sick()
   ward.healing.close()
   await ward.heal()
   assert.deepEqual([ward.asked, ward.log.messages], [[], []])
 })
 
-test('a sole replica has nobody to ask', async () => {
+test('a sole replica has no source to repair from', async () => {
   const ward = new Ward(new LoneGroup({ voters: 1, up: [], damage: [2, 4] }))
   await ward.heal()
   assert.deepEqual([ward.handedOver, ward.time.timerCount], [0, 0])
   assert.deepEqual(ward.log.messages, ['the only replica of a partition has corrupt data'])
 })
 
-test('R10: a range that tombstones are gone from, there or here, is not patched: the log begins anew, if it can be spared', async () => {
+test('R10: if either side removed tombstones in the range, the log is reset, provided the replica can be spared', async () => {
   const there = sick()
   there.answer = () => records(2, 3)
   there.tombstonesRemovedBelow = 3
@@ -269,7 +269,7 @@ test('R10: a range that tombstones are gone from, there or here, is not patched:
   assert.ok(here.group.raft.suspect)
 })
 
-test('R10: tombstones that are gone below the damage there, and up to it here, are no matter', async () => {
+test('R10: tombstones removed below the damage on the leader, or up to its end locally, do not prevent a repair', async () => {
   const ward = sick()
   ward.answer = () => records(2, 3)
   ward.spared = true
@@ -280,7 +280,7 @@ test('R10: tombstones that are gone below the damage there, and up to it here, a
   assert.ok(!ward.group.raft.suspect)
 })
 
-test('a replica without its snapshot asks its leader for it, and again after a while', async () => {
+test('a replica that lost its snapshot requests it from its leader, and retries after a delay', async () => {
   const group = new LoneGroup()
   const ward = new Ward(group)
   assert.ok(group.group.needSnapshot())
@@ -295,7 +295,7 @@ test('a replica without its snapshot asks its leader for it, and again after a w
   assert.equal(ward.time.timerCount, 1)
 })
 
-test('where the leader has let go of the range, it is asked for its install, which says what to let go of', async () => {
+test('if the leader has released the range, the replica requests an install, which says what to release', async () => {
   const ward = sick()
   ward.elsewhere = true
   await ward.heal()
@@ -308,7 +308,7 @@ test('where the leader has let go of the range, it is asked for its install, whi
   assert.equal(ward.group.log.damage, undefined)
 })
 
-test('R10: damage that the log start has passed: the leader is asked for its snapshot, so that the log start can move here', async () => {
+test("R10: if the log start has passed the damage, the leader's snapshot is requested so that the log start can move", async () => {
   const ward = sick()
   const { group } = ward
   const kept = Promise.withResolvers<void>()
@@ -331,7 +331,7 @@ test('R10: damage that the log start has passed: the leader is asked for its sna
 
 // Serving
 
-test('a leader gives what it was asked for, as much as one answer holds', async () => {
+test('a leader returns the requested range, up to the size limit of a response', async () => {
   const ward = leading()
   const serving = ward.serve(6, 9)
   ward.group.log.answerRead()
@@ -339,7 +339,7 @@ test('a leader gives what it was asked for, as much as one answer holds', async 
   assert.ok(bytes !== undefined && bytes > 150 * 1024 && bytes < 256 * 1024)
 })
 
-test('who does not lead, or does not have all of it, gives nothing', async () => {
+test('a follower, or a leader that lacks part of the range, returns nothing', async () => {
   const ward = leading()
   assert.deepEqual(await ward.serve(6, 10), [])
   assert.equal(ward.group.log.reads.length, 0)
@@ -352,7 +352,7 @@ test('who does not lead, or does not have all of it, gives nothing', async () =>
   assert.deepEqual(await follower.serve(1, 2), [])
 })
 
-test('a leader whose own bytes are damaged gives nothing; whatever else fails is an error', async () => {
+test('a leader whose own range is damaged returns nothing, and any other failure is an error', async () => {
   const ward = leading()
   const corrupt = ward.serve(6, 9)
   ward.group.log.failRead(new StoreError('corrupt', 'a wrong CRC'))
@@ -362,7 +362,7 @@ test('a leader whose own bytes are damaged gives nothing; whatever else fails is
   await assert.rejects(broken, /broken/)
 })
 
-test('an answer says what tombstones are gone, and whether the replica can be spared', async () => {
+test('a response says which tombstones were removed, and whether the replica can be spared', async () => {
   const ward = leading()
   ward.group.log.tombstonesRemovedBelow = asOffset(5)
   ward.group.ack(2)
@@ -374,7 +374,7 @@ test('an answer says what tombstones are gone, and whether the replica can be sp
   assert.deepEqual(await said(), [0, 0])
 })
 
-test('an answer says whether the bytes went from here, while readers get them elsewhere', async () => {
+test('a response says whether the leader has released the range to tiered storage', async () => {
   const ward = leading()
   for (let i = 0; i < 2; i++) ward.group.write()
   ward.group.log.release(asOffset(10))
@@ -383,13 +383,13 @@ test('an answer says whether the bytes went from here, while readers get them el
   assert.deepEqual(await ward.head(), [0, 3])
   ward.group.log.advanceLogStart(asOffset(11))
   assert.deepEqual(await ward.head(), [0, 1])
-  // Only the leader's word counts.
+  // Only a leader reports that.
   const follower = sick()
   follower.group.log.release(asOffset(11))
   assert.deepEqual(await follower.head(), [0, 0])
 })
 
-test('damage heals by a release only below where the bytes of the leader begin above its log start, in the same log', () => {
+test("a release repairs damage only below a leader's local start that is above its log start, in the same log", () => {
   const epochs = [{ epoch: asLeaderEpoch(1), start: asOffset(0) }]
   const leader = { logStart: asOffset(1), begin: asOffset(5), epochs }
   const log = { damage: { from: asOffset(2), to: asOffset(4) }, epochs: new EpochTable(epochs), end: at(1, 6) }
@@ -414,7 +414,7 @@ test('a snapshot is sent to the voter that asks for it', async () => {
   assert.deepEqual(ward.group.takeTrace(), [])
 })
 
-test('a request for no range is refused', async () => {
+test('a request with an invalid range is rejected', async () => {
   const ward = leading()
   await assert.rejects(ward.serve(-1, 4), /a range from -1 to 4/)
   await assert.rejects(ward.serve(4, 4), /a range from 4 to 4/)
@@ -423,7 +423,7 @@ test('a request for no range is refused', async () => {
 
 // What a damaged replica acknowledges
 
-test('damage of what is not durable yet takes nothing from what is', () => {
+test('damage above the durable end does not lower the acknowledged position', () => {
   const group = new LoneGroup()
   group.append({}, [oneRecord(2, 6)])
   group.log.durable = at(2, 6)

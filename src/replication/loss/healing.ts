@@ -1,12 +1,12 @@
-// Damage of a replica's bytes, and its healing (law R5). The log end never moves for it: the replica votes by its recorded
-// position. But it neither campaigns nor leads, and acknowledges nothing past the damage, until it has fetched the range again
-// from the group's leader. A leader that finds its own bytes damaged hands over first.
+// Repairs damaged ranges of a replica's log (law R5). Damage never moves the log end, so the replica still votes by its recorded
+// position. But it neither campaigns nor leads, and acknowledges nothing past the damage, until it has fetched the range again from
+// the leader. A leader that finds its own log damaged transfers its leadership first.
 //
-// Law R10: a range that lacks the tombstones which the leader removed there would keep what they ended below it; and one from
-// the leader may hold what tombstones above it ended that are gone here. Then the range alone can't be fetched: the replica
-// forgets its log as a whole and is suspect, if the leader can spare it meanwhile.
+// Law R10: compaction can make a partial repair unsafe. If the leader has removed tombstones from the range, keys that they deleted
+// would survive below it. If this replica has removed tombstones above the range, the leader's copy could bring deleted keys back. In
+// both cases the replica discards its whole log and becomes suspect, provided that the leader can spare it meanwhile.
 //
-// What the leader has let go of, since another place has it for readers, the replica lets go of too.
+// If the leader has released the range to tiered storage, the replica releases it too.
 
 import { asOffset, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
 import type { Position } from '../../base/position.ts'
@@ -26,14 +26,14 @@ import type { RaftGroup } from '../group/group.ts'
 import { type LogRange, readGroupId, readLogRange, writeLogRange } from '../group/group-id.ts'
 import { canSpare } from './spare.ts'
 
-/** Of one answer; at least one batch comes, whatever its size. Small, since it shares the lane of the heartbeats. */
+/** The size limit of one response, which always has at least one batch. It is small because it shares the control lane with heartbeats. */
 const ANSWER_BYTES_MAX = 256 * 1024
 const CALL_MS_MAX = 5_000
 const RETRY_MS = 500
-/** Replicas of a node that heal at once. */
+/** The most replicas that one node repairs concurrently. */
 const HEALING_MAX = 2
 
-/** To the leader: the bytes of a damaged range. */
+/** Fetches the batches of a damaged range from the leader. */
 export const FETCH_RANGE_RPC = defineRpc({
   name: 'FETCH_RANGE',
   since: Level.FIRST,
@@ -41,7 +41,7 @@ export const FETCH_RANGE_RPC = defineRpc({
   response: binaryBody(readAnswer, writeAnswer),
 })
 
-/** To the leader: the caller's replica has lost its snapshot. The snapshot arrives as an install. */
+/** Asks the leader for its snapshot, because the caller's replica has lost its own. The snapshot arrives as an install. */
 export const SNAPSHOT_RPC = defineRpc({
   name: 'SNAPSHOT',
   since: Level.FIRST,
@@ -53,19 +53,19 @@ export interface HealingOptions {
   readonly env: Pick<Env, 'timers'> & { readonly log?: Logger }
   readonly calls: RpcTransport
   readonly groupOf: (id: LogId) => RaftGroup | undefined
-  /** A leader whose bytes are damaged hands over to a follower that can take it, if there is one. */
+  /** Transfers a damaged leader's leadership to an eligible follower, if there is one. */
   readonly handOver: (group: RaftGroup) => void
 }
 
-/** Up to where a damaged log may acknowledge: the last position before the damage. */
+/** The highest position that a log may acknowledge: its durable end, or the last position before any damage. */
 export function soundEnd({ damage, durable, epochs }: StoredLog): Position {
   if (damage === undefined || damage.from >= durable.offset) return durable
   return { epoch: epochs.epochAt(asOffset(damage.from - 1)), offset: damage.from }
 }
 
 /**
- * What is damaged below where the leader's bytes begin nobody sends, and nobody has to: another place has it for readers. So this
- * replica lets go of it, up to there, if that is the same log.
+ * Returns the offset up to which a damaged replica can release its records instead of repairing them, or undefined. That applies to
+ * damage below the leader's local start, which tiered storage covers, provided that both logs agree there.
  */
 export function healedByRelease(
   { damage, epochs, end }: Pick<StoredLog, 'damage' | 'epochs' | 'end'>,
@@ -77,11 +77,11 @@ export function healedByRelease(
   return damage.to < begin ? damage.to : begin
 }
 
-/** Of one node. */
+/** Repairs the damaged replicas of one node, and serves its peers' repair requests. */
 export class Healing {
   readonly #options: HealingOptions
   readonly #limiter = new Limiter(HEALING_MAX)
-  /** Replicas that are healing or wait for it. */
+  /** The replicas that are being repaired or are waiting for repair. */
   readonly #sick = new Set<RaftGroup>()
   readonly #closing = new AbortController()
 
@@ -94,7 +94,7 @@ export class Healing {
     })
   }
 
-  /** The replica has damage: it is healed, however long that takes, where there are others. Idempotent. */
+  /** Starts repairing a damaged replica, and retries until it succeeds. Only logs an error for a sole voter. Idempotent. */
   heal(group: RaftGroup): void {
     if (this.#closing.signal.aborted || this.#sick.has(group)) return
     const { id, stored } = group
@@ -146,13 +146,13 @@ export class Healing {
     })
   }
 
-  /** True when it got further. */
+  /** Fetches the damaged range from the leader. Returns true if it made progress. */
   async #fetchRange(group: RaftGroup, leader: NodeId): Promise<boolean> {
     const { stored } = group
     const { damage } = stored
     if (damage === undefined) return true
     try {
-      // The leader may have nothing below the log start; what is damaged there goes with the segment.
+      // The leader may have nothing below the log start. Damage there disappears when its segment is deleted.
       let from = asOffset(Math.max(damage.from, stored.localStart))
       while (from < damage.to) {
         const range = { log: group.id, from, to: damage.to }
@@ -160,7 +160,7 @@ export class Healing {
         const { tombstonesRemovedBelow, spared, elsewhere, bytes } = answer
         if (!this.#isSick(group)) return false
         if (elsewhere) {
-          // Its install says where the leader's bytes begin (`healedByRelease`).
+          // The leader's install reports its local start (`healedByRelease`).
           await this.#askForSnapshot(group, leader)
           return false
         }
@@ -186,7 +186,7 @@ export class Healing {
     await SNAPSHOT_RPC.tryCall(this.#options.calls, leader, id, CALL_MS_MAX)
   }
 
-  /** True when it was done. */
+  /** Discards the replica's log if the leader can spare it, and returns whether it did. */
   #distrust(group: RaftGroup, spared: boolean): boolean {
     const what =
       'a corrupt offset range cannot be repaired in place, because compaction has removed tombstones from it: the replica ' +
@@ -196,11 +196,11 @@ export class Healing {
     return spared
   }
 
-  /** As leader: what the other asked for, if this replica is sure of it; no bytes otherwise. */
+  /** Serves a repair request. The response has no bytes unless this replica leads and can read the range intact. */
   async #serve(from: NodeId, range: LogRange): Promise<Answer> {
     const bytes = await this.#read(range)
     const group = this.#options.groupOf(range.log)
-    // As of after the read: what is gone may be missing from it.
+    // Take this value after the read, because tombstones removed during the read may be missing from its result.
     const tombstonesRemovedBelow = group?.stored.tombstonesRemovedBelow ?? asOffset(0)
     const spared = group !== undefined && canSpare(group, from)
     const elsewhere = group !== undefined && group.raft.role === 'leader' && isElsewhere(group, range.from)
@@ -223,8 +223,9 @@ export class Healing {
 }
 
 /**
- * Law R10: the log start is past some of the damage, so that the leader has nothing to heal that with, and can't move here: a
- * snapshot must be there before, and can't be taken from bytes that are damaged. The leader's will do.
+ * Law R10: whether the group's log start has passed some of the damage, so that the leader cannot repair it. The local log start
+ * cannot follow either, because that needs a snapshot, which cannot be built from damaged records. The leader's snapshot is used
+ * instead.
  */
 function isPassedBy({ raft, stored }: RaftGroup): boolean {
   const { damage, logStart } = stored
@@ -236,15 +237,15 @@ const isElsewhere = ({ stored: { logStart, localStart } }: RaftGroup, from: Offs
 
 interface Answer {
   readonly tombstonesRemovedBelow: Offset
-  /** The replica that asks may forget its log: all others are whole. */
+  /** True if the requesting replica may discard its log, because all other voters are intact. */
   readonly spared: boolean
-  /** The leader has no bytes there itself, and readers get them from another place. */
+  /** True if the leader has released the range, so that it exists only in tiered storage. */
   readonly elsewhere: boolean
-  /** Whole batches; none: not now. */
+  /** Complete batches. Empty if the leader cannot serve the range now. */
   readonly bytes: Uint8Array
 }
 
-/** The second is said since level 6 of formats, before which no replica lets go of anything. */
+/** Response flags. `ELSEWHERE` is set only from feature level 6 on, since no replica releases records before that. */
 const SPARED = 1
 const ELSEWHERE = 2
 

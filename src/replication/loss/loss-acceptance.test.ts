@@ -1,5 +1,5 @@
-// An operator accepts loss, over several nodes (decision 0023): what is asked, who is told, and that two who do it at once make no
-// more replicas whole than one.
+// Tests accepting data loss across several nodes (decision 0023): the requests, who is notified, and that two concurrent runs clear
+// no more replicas than one would.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -13,28 +13,28 @@ import { CallMethod } from '../../peers/methods.ts'
 const GROUP = asLogId('g')
 const IDS = [1, 2, 3, 4, 5].map(asNodeId)
 const GROUPS = new Map([[GROUP, IDS]])
-/** Of a slow disk: what was ordered is answered after it. */
+/** The write latency of a slow disk. An order is acknowledged only after it. */
 const WRITE_MS = 3_000
 
 /**
- * Nodes whose calls wait, each for as long as chance has it. Node 1 holds ten records, the others lost theirs; `late`: something still
- * comes to them, so that no two who ask judge alike, and some calls fail.
+ * Nodes whose RPCs have random delays. Node 1 holds ten records, and the others have lost theirs. With `late`, records still arrive
+ * at the others, so that no two callers reach the same verdict, and some calls fail.
  */
 class Nodes {
   readonly suspects = new Set<NodeId>(IDS.slice(1))
   readonly silent = new Set<NodeId>()
-  /** These answer what nobody understands. */
+  /** Nodes that send malformed responses. */
   readonly garbled = new Set<NodeId>()
-  /** Their replicas can't be taken for whole just now. */
+  /** Nodes whose replicas cannot be cleared at the moment. */
   readonly busy = new Set<NodeId>()
-  /** These wait with new disks. */
+  /** Nodes that are waiting with replacement disks. */
   readonly newDisks = new Set<NodeId>()
-  /** Until then nothing becomes durable. */
+  /** Nothing becomes durable until this promise resolves. */
   disks = Promise.resolve()
-  /** The longest that somebody waited for a silent node. */
+  /** The longest wait for an unresponsive node. */
   waitedMs = 0
   late = false
-  /** Tells them all: a process that begins anew has forgotten what it was asked. */
+  /** Each node's `LossAcceptance`. Replacing one simulates a restart, which forgets earlier requests. */
   readonly acceptances = new Map<NodeId, LossAcceptance>()
   readonly #handlers = new Map<string, CallHandler>()
   readonly #chance: Prng
@@ -107,7 +107,7 @@ class Nodes {
   }
 }
 
-test('a majority votes afterwards, and none more', async () => {
+test('exactly a majority can vote afterwards', async () => {
   const nodes = new Nodes()
   const verdicts = await nodes.acceptances.get(IDS[0]!)!.accept(GROUPS)
   assert.deepEqual(verdicts.get(GROUP), { kind: 'lost', clear: [2, 3], term: 1_000_000 })
@@ -117,7 +117,7 @@ test('a majority votes afterwards, and none more', async () => {
   assert.deepEqual([...nodes.suspects], [4, 5])
 })
 
-test('by whomever it is accepted at once, and whatever they hear of each other: never more than a majority', async () => {
+test('concurrent acceptances never clear more than a majority, however their messages interleave', async () => {
   let refused = 0
   for (let seed = 0; seed < 500; seed++) {
     const nodes = new Nodes(seed)
@@ -139,7 +139,7 @@ test('by whomever it is accepted at once, and whatever they hear of each other: 
   assert.ok(refused > 0)
 })
 
-test('a silent voter keeps it from being accepted, and is not waited for long', async () => {
+test('an unresponsive voter prevents the acceptance, after a short timeout', async () => {
   const nodes = new Nodes()
   nodes.silent.add(IDS[4]!)
   const one = nodes.acceptances.get(IDS[0]!)!
@@ -150,7 +150,7 @@ test('a silent voter keeps it from being accepted, and is not waited for long', 
   assert.equal(nodes.waitedMs, 1_000)
 })
 
-test('where a replica can not be taken for whole it is unsure, and accepted the next time', async () => {
+test('the result is unsure if a replica cannot be cleared, and the next attempt succeeds', async () => {
   const nodes = new Nodes()
   const one = nodes.acceptances.get(IDS[0]!)!
   nodes.busy.add(IDS[2]!)
@@ -160,7 +160,7 @@ test('where a replica can not be taken for whole it is unsure, and accepted the 
   assert.deepEqual([clear, [...nodes.suspects]], [[3], [4, 5]])
 })
 
-test('nobody hears that it is accepted before that is durable', async () => {
+test('an acceptance is not reported before it is durable', async () => {
   const nodes = new Nodes()
   const disks = Promise.withResolvers<void>()
   nodes.disks = disks.promise
@@ -175,7 +175,7 @@ test('nobody hears that it is accepted before that is durable', async () => {
   await accepted
 })
 
-test('a node that began anew, and forgot what was accepted before, can accept all the same', async () => {
+test('a restarted node that forgot earlier acceptances can still accept a loss', async () => {
   const nodes = new Nodes()
   for (let i = 0; i < 3; i++) await nodes.acceptances.get(IDS[1]!)!.accept(GROUPS)
   nodes.start(IDS[0]!)
@@ -184,7 +184,7 @@ test('a node that began anew, and forgot what was accepted before, can accept al
   assert.equal(verdicts.get(GROUP)?.kind, 'lost')
 })
 
-test('of a group that only some nodes have, a majority of those votes afterwards', async () => {
+test('for a group on only some nodes, a majority of those nodes can vote afterwards', async () => {
   const nodes = new Nodes()
   const some = new Map([[GROUP, [1, 4, 5].map(asNodeId)]])
   const verdicts = await nodes.acceptances.get(IDS[1]!)!.accept(some)
@@ -192,7 +192,7 @@ test('of a group that only some nodes have, a majority of those votes afterwards
   assert.deepEqual([...nodes.suspects], [2, 3, 5])
 })
 
-test('new disks that nobody can vouch for are shown, and told one by one that this is accepted', async () => {
+test('replacement disks without an intact majority are listed, and accepted one by one', async () => {
   const nodes = new Nodes()
   const one = nodes.acceptances.get(IDS[0]!)!
   for (const id of [3, 4, 5].map(asNodeId)) nodes.newDisks.add(id)
@@ -208,7 +208,7 @@ test('new disks that nobody can vouch for are shown, and told one by one that th
   )
 })
 
-test('an answer that nobody understands is not taken for silence', async () => {
+test('a malformed response is not treated as an unresponsive node', async () => {
   const nodes = new Nodes()
   nodes.garbled.add(IDS[4]!)
   await assert.rejects(nodes.acceptances.get(IDS[0]!)!.look(GROUPS), /node 5 sent a malformed LOSSES response/)

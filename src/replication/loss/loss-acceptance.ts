@@ -1,9 +1,9 @@
-// An operator accepts as lost what most replicas of some groups forgot (law R5, decision 0023). Any node may carry it out: it asks all
-// voters how they are, judges (`loss-verdicts.ts`), and tells those that are to be whole.
+// Lets an operator accept the loss of data that most replicas of some groups have lost (law R5, decision 0023). Any node can run it:
+// it queries all voters, reaches a verdict (`loss-verdicts.ts`), and orders the chosen replicas to clear their suspect state.
 //
-// Two that do so at the same time, or once more after the first fell silent, must not make more replicas whole together than either
-// meant to. So each begins by asking under a number of its own, above all that the nodes know; a node takes orders only under the last
-// one. Orders that were carried out before show in its answer, and earlier ones that are still on their way come to nothing.
+// Concurrent runs, or a retry after a run went silent, must not together clear more replicas than either intended. So each run first
+// queries under its own fencing number, above all that the nodes have seen, and a node obeys only orders with the latest number.
+// Orders that were already carried out show in the node's response, and earlier ones still in flight are ignored.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Random } from '../../env/env.ts'
@@ -22,9 +22,9 @@ import type { Formation } from '../../peers/formation.ts'
 import type { RaftGroup } from '../group/group.ts'
 import { type GroupVerdict, judgeGroup, type Judgement, type KnownVoters, type ReplicaReport } from './loss-verdicts.ts'
 
-/** From memory. */
+/** The timeout of a query, which is served from memory. */
 const ANSWER_MS_MAX = 1_000
-/** After a write. */
+/** The timeout of an order, which needs a durable write. */
 const ORDER_MS_MAX = 5_000
 
 export interface LossAcceptanceOptions {
@@ -34,23 +34,26 @@ export interface LossAcceptanceOptions {
   readonly random: Random
   readonly calls: RpcTransport
   readonly groupOf: (id: LogId) => RaftGroup | undefined
-  /** Resolves when everything that was accepted here is durable. */
+  /** Resolves when all accepted writes on this node are durable. */
   readonly flush: () => Promise<void>
   readonly formation: Pick<Formation, 'lacksMajority' | 'acceptLoss'>
 }
 
-/** For each group its voters, if they can't have changed. Otherwise what the metadata knows, and every node is asked. */
+/**
+ * The groups to examine. Each maps to its voters if they cannot have changed, or else to what the metadata knows; then every node is
+ * queried.
+ */
 export type Groups = ReadonlyMap<LogId, readonly NodeId[] | KnownVoters>
 
 export interface Looked {
-  /** Nodes whose new disks wait for a majority that could vouch for what the lost ones held. */
+  /** Nodes whose replacement disks are waiting for an intact majority. */
   readonly newDisks: readonly NodeId[]
   readonly silent: readonly NodeId[]
-  /** By node that was asked; undefined: it is silent, or does not have the replica. */
+  /** The reports per group and queried node. Undefined if the node did not respond or has no replica. */
   readonly groups: ReadonlyMap<LogId, ReadonlyMap<NodeId, ReplicaReport | undefined>>
 }
 
-/** `unsure`: some replica did not say that it is whole now; to accept once more does no harm. */
+/** The result of accepting loss for one group. `unsure` means that some replica did not confirm; it is safe to retry. */
 export type AcceptedLoss = GroupVerdict | { readonly kind: 'unsure' }
 
 const replicaReport: json.Type<ReplicaReport> = json.object({
@@ -62,7 +65,10 @@ const replicaReport: json.Type<ReplicaReport> = json.object({
   sets: json.optional(json.array(json.array(json.nodeId))),
 })
 
-/** Asks a node for the state of its replicas. A request without a number changes nothing. The response has the node's last number. */
+/**
+ * Asks a node for the state of its replicas. A request without a fencing number changes nothing. The response has the node's latest
+ * number.
+ */
 export const LOSSES_RPC = defineRpc({
   name: 'LOSSES',
   since: Level.FIRST,
@@ -72,7 +78,7 @@ export const LOSSES_RPC = defineRpc({
   ),
 })
 
-/** The voters are `Judgement.reconfigure`'s, and are sent from `Level.MEMBERSHIP` on. */
+/** One replica to clear: its group, its new term and, from `Level.MEMBERSHIP` on, the voters of `Judgement.reconfigure`. */
 const clearance = json.tuple(
   json.logId,
   json.leaderEpoch,
@@ -99,7 +105,7 @@ type Answer = RpcResponseOf<typeof LOSSES_RPC>
 type Order = RpcRequestOf<typeof ACCEPT_LOSS_RPC>
 type Clearance = json.Infer<typeof clearance>
 
-/** Calls a node, which may be this one. Undefined: no response. */
+/** Calls a node, which may be this one. Resolves with undefined if there is no response. */
 type Send<Request, Response> = (node: NodeId, request: Request) => Promise<Response | undefined>
 
 export class LossAcceptance {
@@ -107,7 +113,7 @@ export class LossAcceptance {
   readonly #askNode: Send<Question, Answer>
   readonly #orderNode: Send<Order, readonly LogId[]>
   readonly #acceptNewDisk: Send<object, boolean>
-  /** The last under which it was asked. */
+  /** The highest fencing number that this node has seen. */
   #number = 0
 
   constructor(options: LossAcceptanceOptions) {
@@ -131,14 +137,14 @@ export class LossAcceptance {
       try {
         return await (node === nodeId ? handler(request) : rpc.call(calls, node, request, timeoutMs))
       } catch (error) {
-        // The operator must not take a node that responds for one that is down.
+        // A malformed response is thrown, so that the operator does not mistake a responding node for one that is down.
         if (error instanceof CallError && !(error instanceof MalformedRpcError)) return undefined
         throw error
       }
     }
   }
 
-  /** The present members of the cluster. */
+  /** The current members of the cluster. */
   get nodes(): readonly NodeId[] {
     const { nodes } = this.#options
     return typeof nodes === 'function' ? nodes() : nodes
@@ -148,12 +154,12 @@ export class LossAcceptance {
     return lookedOf(groups, await this.#ask(groups))
   }
 
-  /** The node's new disk takes the place of the lost one, though nobody can vouch for what that held. False: it did not answer. */
+  /** Lets the node's replacement disk take over without an intact majority. Returns false if the node did not respond. */
   async acceptNewDisk(node: NodeId): Promise<boolean> {
     return (await this.#acceptNewDisk(node, {})) !== undefined
   }
 
-  /** What was to be whole in groups that are judged lost is so, durably. */
+  /** Accepts the loss in each group that is judged lost. The chosen replicas are durably cleared when this resolves. */
   async accept(groups: Groups): Promise<ReadonlyMap<LogId, AcceptedLoss>> {
     const known = [...(await this.#ask(groups)).values()].map((answer) => answer?.number ?? 0)
     const number = Math.floor(Math.max(...known)) + 1 + this.#options.random.float()
@@ -181,7 +187,7 @@ export class LossAcceptance {
     return verdicts
   }
 
-  /** Each node about its replicas of the groups, in their order. */
+  /** Queries each node about its replicas of the groups. A response lists them in request order. */
   async #ask(groups: Groups, number?: number): Promise<Map<NodeId, Answer | undefined>> {
     const asked = this.nodes.map(async (node) => {
       return [node, await this.#askNode(node, { groups: groupsOn(node, groups), number })] as const

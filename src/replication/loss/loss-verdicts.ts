@@ -1,5 +1,5 @@
-// Which voters count when an operator accepts loss in a group whose voters may have changed (law R5, decision 0047). The replicas' logs
-// decide, since the metadata may be behind them.
+// Decides which voters count when an operator accepts loss in a group whose voters may have changed (law R5, decision 0047). The
+// replicas' logs decide, since the metadata may be behind them.
 
 import type { LeaderEpoch, NodeId } from '../../base/brand.ts'
 import { nextEra } from '../../base/era.ts'
@@ -8,7 +8,7 @@ import type { Voter } from '../../base/voter.ts'
 import { judgeLoss, type ReplicaState, type Verdict } from '../../raft/accepted-loss.ts'
 
 export interface ReplicaReport extends ReplicaState {
-  /** The sets of the configuration that its log ends with; absent while those are the initial voters. */
+  /** The voter sets of the latest configuration in the replica's log. Absent while those are the initial voters. */
   readonly sets?: readonly (readonly NodeId[])[] | undefined
 }
 
@@ -28,16 +28,16 @@ export type GroupVerdict =
 
 export interface Judgement {
   readonly verdict: GroupVerdict
-  /** The replicas that the verdict is about; undefined: it did not answer. */
+  /** The reports of the replicas that the verdict is about. Undefined for one that did not respond. */
   readonly replicas: ReadonlyMap<NodeId, ReplicaReport | undefined>
   /**
-   * The replica with the longest log could not campaign with the configuration that it has, so it begins an epoch with these voters.
-   * Empty: with itself alone.
+   * Set if the replica with the longest log could not campaign under its own configuration. It then begins an epoch with these
+   * voters, or as the sole voter if the list is empty.
    */
   readonly reconfigure?: { readonly node: NodeId; readonly voters: readonly Voter[] }
 }
 
-/** `states`: of every node that was asked. */
+/** Judges whether a group is lost, and which replicas to clear. `states` has an entry for every node that was queried. */
 export function judgeGroup(
   states: ReadonlyMap<NodeId, ReplicaReport | undefined>,
   { initial, recorded, holders }: KnownVoters,

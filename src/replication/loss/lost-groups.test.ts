@@ -1,4 +1,4 @@
-// Nodes ask each other which of their replicas are suspects: a group without a majority that is whole is lost.
+// Tests the detection of lost groups, which have no majority of intact replicas.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -11,7 +11,7 @@ import { FakeLog } from '../testing/fake-log.ts'
 /** Groups by name: all voters, and those of them whose replicas are suspects. */
 type Groups = Readonly<Record<string, readonly [voters: readonly number[], suspects: readonly number[]]>>
 
-/** As node 1 sees it. `failing`: what calls to these nodes fail with. */
+/** Returns the lost groups as node 1 sees them. `failing` maps nodes to the error with which calls to them fail. */
 async function lostIn(groups: Groups, failing: ReadonlyMap<number, Error> = new Map()) {
   const handlers = new Map<NodeId, CallHandler>()
   const asked = new Map<NodeId, unknown>()
@@ -44,7 +44,7 @@ async function lostIn(groups: Groups, failing: ReadonlyMap<number, Error> = new 
   return { lost: [...lost], asked: Object.fromEntries(asked) }
 }
 
-test('a group is lost once fewer than a majority of its voters are whole', async () => {
+test('a group is lost once fewer than a majority of its voters are intact', async () => {
   const { lost, asked } = await lostIn({
     'one of three': [[1, 2, 3], [1]],
     'two of three': [
@@ -69,7 +69,7 @@ test('a group is lost once fewer than a majority of its voters are whole', async
   assert.deepEqual(asked[5], ['two of five', 'three of five'], 'each is asked for its own groups')
 })
 
-test('whoever does not answer counts as whole; what nobody foresaw is no answer', async () => {
+test('a node that does not respond counts as intact, and an unexpected error is thrown', async () => {
   const groups: Groups = {
     g: [
       [1, 2, 3],

@@ -1,5 +1,6 @@
-// Groups that can't be healed any more. A suspect is whole again by the word of a leader (law R5), and a leader needs a majority that is
-// whole: where too many voters lost what they held, nobody is elected, ever. Each node knows of its own replicas, so they ask each other.
+// Detects groups that can no longer recover. Only a leader can clear a suspect (law R5), and an election needs an intact majority, so
+// no leader is ever elected if too many voters have lost their data. Each node knows only its own replicas, so the nodes query each
+// other.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
@@ -16,7 +17,7 @@ const ANSWER_MS_MAX = 1_000
 
 const logIds = jsonBody(json.array(json.logId))
 
-/** The response lists those of the replicas that are suspect on the node. */
+/** Asks a node which of the listed replicas are suspect there. */
 export const SUSPECTS_RPC = defineRpc({ name: 'SUSPECTS', since: Level.FIRST, request: logIds, response: logIds })
 
 export interface LostGroupsOptions {
@@ -28,15 +29,15 @@ export interface LostGroupsOptions {
 export class LostGroups {
   readonly #options: LostGroupsOptions
 
-  /** Answers the others from now on. */
+  /** Starts serving `SUSPECTS_RPC`. */
   constructor(options: LostGroupsOptions) {
     this.#options = options
     SUSPECTS_RPC.serve(options.calls, (ids) => ids.filter((id) => options.store.get(id)?.hardState.suspect === true))
   }
 
   /**
-   * Of these suspects of this node. A node that does not answer counts as intact. `recorded` names a group's voters where the
-   * metadata has recorded a change: a suspect's own log may have lost it.
+   * Returns the lost groups among this node's suspect replicas. A node that does not respond counts as intact. `recorded` returns a
+   * group's voters if the metadata has recorded a change, since a suspect's own log may have lost it.
    */
   async among(
     suspects: readonly Pick<StoredLog, 'id' | 'descriptor'>[],

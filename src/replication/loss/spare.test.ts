@@ -1,4 +1,4 @@
-// What a group can do without: tombstones, and a replica that must forget its log.
+// Tests when a group can remove tombstones, and when it can spare a replica that must discard its log.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import { canSpare, tombstonesKeptFrom } from './spare.ts'
 
 const two = asNodeId(2)
 
-test('R10: tombstones that a follower is about to get stay; of what is committed everywhere they may go', () => {
+test('R10: tombstones that a follower has yet to receive are kept, and those committed everywhere may be removed', () => {
   const { group } = new LoneGroup().established()
   assert.equal(tombstonesKeptFrom(group), 6)
   const ahead = new LoneGroup().established()
@@ -24,12 +24,12 @@ test('R10: tombstones that a follower is about to get stay; of what is committed
   assert.equal(tombstonesKeptFrom(ahead.group), 7)
 })
 
-test('R10: between two voters all tombstones stay', () => {
+test('R10: a group of two voters keeps all tombstones', () => {
   const { group } = new LoneGroup({ voters: 2, up: [2] }).established()
   assert.equal(tombstonesKeptFrom(group), 0)
 })
 
-test('R5: a replica can be spared while all others are whole, have answered and hold what is committed', () => {
+test('R5: a replica can be spared while all others are intact, have responded and have the committed records', () => {
   const group = new LoneGroup().established()
   assert.ok(canSpare(group.group, two))
   group.goesDown(2)
@@ -49,7 +49,7 @@ test('R5: a replica can be spared while all others are whole, have answered and 
   assert.ok(!canSpare(group.group, two))
 })
 
-test('R5: one that has said nothing yet, or is suspect, is not whole, even where nothing is committed yet', () => {
+test('R5: a follower that has not responded yet or is suspect is not intact, even if nothing is committed yet', () => {
   const group = new LoneGroup().lead()
   group.group.pump()
   assert.ok(!canSpare(group.group, two))
@@ -57,7 +57,7 @@ test('R5: one that has said nothing yet, or is suspect, is not whole, even where
   assert.ok(!canSpare(group.group, two))
 })
 
-test('R5: only a leader knows, and between two voters neither can be spared', () => {
+test('R5: only a leader can spare a replica, and never in a group of two voters', () => {
   assert.ok(!canSpare(new LoneGroup().group, two))
   assert.ok(!canSpare(new LoneGroup({ voters: 2, up: [2] }).established().group, two))
 })

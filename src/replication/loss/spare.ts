@@ -1,4 +1,4 @@
-// What a group can do without at a moment: tombstones (law R10), and a replica that must forget its log (law R5).
+// Decides when a group can remove tombstones (law R10), and when it can spare a replica that must discard its log (law R5).
 
 import { asOffset, type NodeId, type Offset } from '../../base/brand.ts'
 import { comparePositions } from '../../base/position.ts'
@@ -6,8 +6,9 @@ import type { VoterSet } from '../../base/voter-set.ts'
 import type { RaftGroup } from '../group/group.ts'
 
 /**
- * Compaction keeps tombstones and markers from here on: those that a reachable follower or learner has yet to get, since it would
- * otherwise need a new install. A set of two voters keeps all of them, because neither could be healed from the other without them.
+ * The offset from which compaction must keep tombstones and markers. A reachable follower or learner has yet to receive those, and
+ * would need a new install without them. A set of two voters keeps all of them, because neither could otherwise be repaired from the
+ * other.
  */
 export function tombstonesKeptFrom({ raft }: Pick<RaftGroup, 'raft'>): Offset {
   if (raft.voters.sets.some(({ length }) => length === 2)) return asOffset(0)
@@ -18,7 +19,7 @@ export function tombstonesKeptFrom({ raft }: Pick<RaftGroup, 'raft'>): Offset {
   return kept
 }
 
-/** As leader: the other voters are intact, reachable and hold what is committed, so they can heal this follower. */
+/** Leader only. Whether the other voters are intact, reachable and have all committed records, so that they can restore this follower. */
 export function canSpare({ raft }: Pick<RaftGroup, 'raft'>, node: NodeId): boolean {
   const { role, voters: voterSet } = raft
   if (role !== 'leader' || !canHealSuspect(voterSet, node)) return false
@@ -29,6 +30,6 @@ export function canSpare({ raft }: Pick<RaftGroup, 'raft'>, node: NodeId): boole
   return true
 }
 
-/** Law R5: a majority of each set must vouch for a suspect without its help. A set of fewer than three voters can't. */
+/** Law R5: whether each voter set has a majority without this node, which clearing a suspect needs. That takes at least three voters. */
 export const canHealSuspect = (voterSet: VoterSet, node: NodeId): boolean =>
   voterSet.hasQuorum((voter) => voter !== node)

@@ -1,4 +1,4 @@
-// What a node whose journal is damaged may do, by the replicas that it had: those that others can vouch for begin anew.
+// Tests when a node with a damaged journal may start over: only if its replicas can be recovered from other nodes.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -13,7 +13,7 @@ function descriptorOf(voters: number): Uint8Array {
   return encodeDescriptor({ voters: all })
 }
 
-/** With a replica in each directory, whose group has so many voters. */
+/** Journal damage with one replica per directory, each in a group of this many voters. */
 const damaged = (directories: readonly string[], voters: number): JournalDamage =>
   new JournalDamage(
     'a flipped bit',
@@ -25,13 +25,13 @@ const damaged = (directories: readonly string[], voters: number): JournalDamage 
 const replica = (voters: number, suspect: boolean): FakeLog =>
   Object.assign(new FakeLog({ suspect }, () => {}), { descriptor: descriptorOf(voters) })
 
-test('a node begins anew only where two others can vouch for what it promised', () => {
+test('a node starts over only if two other nodes can confirm what it acknowledged', () => {
   assert.match(damageRefusal(damaged([], 3), 1)!, /^a single node has no replica/)
   assert.match(damageRefusal(damaged([], 3), 2)!, /^in a two-node cluster a node cannot recover/)
   assert.equal(damageRefusal(damaged(['t-0.1', 't-1.2'], 3), 3), undefined)
 })
 
-test('nor where it had the only replica of something, which is named', () => {
+test('a node does not start over if it had the only replica of a log, and the error names that log', () => {
   const refusal = (names: readonly string[]): string =>
     damageRefusal(damaged(names, 1), 3)!.replace(/^this node has (.*), so the data .*/, '$1')
   assert.equal(refusal(['t-0.17', 't-0.18']), 'the only replica of t-0')
@@ -40,7 +40,7 @@ test('nor where it had the only replica of something, which is named', () => {
   assert.equal(refusal([...five, 'f', 'g']), 'the only replica of a, b, c, d, e and 2 more')
 })
 
-test('a node is whole without suspects, but for those that nobody can vouch for', () => {
+test('a node is intact if its only suspects are in groups too small to recover them', () => {
   const store = (logs: readonly FakeLog[], suspect = false) => ({ suspect, logs: () => logs })
   assert.ok(isWhole(store([])))
   assert.ok(!isWhole(store([], true)))

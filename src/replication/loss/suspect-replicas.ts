@@ -1,14 +1,15 @@
-// Replicas of this node that forgot what they had promised (law R5), as its data directory tells: whether others can vouch for them.
+// Inspects the data directory for suspect replicas, which have forgotten what they acknowledged (law R5), and decides whether other
+// replicas can recover them.
 
 import { comparePositions } from '../../base/position.ts'
 import { VoterSet } from '../../base/voter-set.ts'
 import type { JournalDamage, Store, StoredLog } from '../../storage/store.ts'
 import { decodeDescriptor } from '../group/descriptor.ts'
 
-/** Two others must vouch for what a replica forgot. */
+/** Recovering a suspect needs two other voters. */
 const VOTERS_MIN = 3
 
-/** Why the node can't begin anew; undefined: it can. */
+/** Returns why a node with a damaged journal cannot start over and recover from its peers, or undefined if it can. */
 export function damageRefusal({ logs }: JournalDamage, nodesOfCluster: number): string | undefined {
   if (nodesOfCluster < VOTERS_MIN) {
     return nodesOfCluster === 1
@@ -28,17 +29,17 @@ export function damageRefusal({ logs }: JournalDamage, nodesOfCluster: number): 
   )
 }
 
-/** Undefined for a replica of a single node from before descriptors. */
+/** Undefined for a standalone replica that predates descriptors. */
 function initialVoters(descriptor: Uint8Array): VoterSet | undefined {
   const initial = decodeDescriptor(descriptor)
   return initial && new VoterSet(initial.voters)
 }
 
-/** The configuration that the stored log ends with; undefined as for `initialVoters`. */
+/** The latest voter configuration in the stored log. Undefined for a standalone replica that predates descriptors. */
 export const votersOf = ({ descriptor, epochs }: StoredLog): VoterSet | undefined =>
   epochs.entries.at(-1)?.voters ?? initialVoters(descriptor)
 
-/** Of the larger set. */
+/** The number of voters in the larger set. */
 const sizeOf = (voters: VoterSet | undefined): number =>
   Math.max(1, ...(voters?.sets.map(({ length }) => length) ?? []))
 
@@ -46,14 +47,14 @@ export function suspectsIn(store: Pick<Store, 'logs'>): readonly StoredLog[] {
   return [...store.logs()].filter(({ hardState }) => hardState.suspect)
 }
 
-/** But for replicas that stay suspects, since their groups are too small to heal them. */
+/** Whether the store has no suspect replicas, apart from those whose groups are too small to ever recover them. */
 export function isWhole(store: Pick<Store, 'logs' | 'suspect'>): boolean {
   return !store.suspect && suspectsIn(store).every(isOfFew)
 }
 
-/** Nobody can vouch for what such a replica has promised: it stays a suspect. */
+/** Whether the replica's group has too few voters to recover a suspect, which then stays suspect. */
 export const isOfFew = (log: StoredLog): boolean => !isBehind(log) && sizeOf(votersOf(log)) < VOTERS_MIN
 
-/** A log below its floor shows an outdated configuration. */
+/** A log that ends below its floor has an outdated configuration. */
 const isBehind = ({ end, hardState: { floor } }: StoredLog): boolean =>
   floor !== undefined && comparePositions(end, floor) < 0

@@ -25,7 +25,7 @@ export const at = (epoch: number, offset: number): Position => ({
 
 export const show = ({ epoch, offset }: Position): string => `(${epoch}, ${offset})`
 
-/** A batch of one record, in a log or to be stamped by one. */
+/** A batch of one record, either already stamped or to be stamped by an append. */
 export const oneRecord = (epoch: number, offset: number, payloadBytes = 20): Uint8Array =>
   testBatch({ epoch, baseOffset: offset, payloadBytes, seed: offset })
 
@@ -37,18 +37,18 @@ interface Read {
 }
 
 export interface FakeLogOptions {
-  /** Epoch 1 starts at 0 and ends here; every record is a batch of its own. */
+  /** The log end. Epoch 1 spans from 0 to here, with one batch per record. */
   readonly end?: number
   readonly logStart?: number
   readonly suspect?: boolean
-  /** Found before anybody listens. */
+  /** A damaged range that exists before any listener is registered. */
   readonly damage?: readonly [from: number, to: number]
 }
 
 export class FakeLog extends MemoryStoredLog {
-  /** So many repairs find the log changed meanwhile. */
+  /** This many repairs fail as if the log had changed meanwhile. */
   changesOnRepair = 0
-  /** The next appends fail with it. */
+  /** While set, appends throw this error. */
   failure: Error | undefined
   /** Reads below `memoryStart` that wait for the test. */
   readonly reads: Read[] = []
@@ -87,7 +87,7 @@ export class FakeLog extends MemoryStoredLog {
     this.harm({ from: asOffset(from), to: asOffset(to) })
   }
 
-  /** Answers the oldest read that waits. */
+  /** Completes the oldest pending read. */
   answerRead(): void {
     const read = this.reads.shift()
     assert(read !== undefined, 'a read waits')

@@ -1,5 +1,5 @@
-// Test support: one replica of a group on a node that is made of nothing, event by event. The test plays the other replicas, the
-// disk and the time; what the replica asks of its log, its node and its listener is kept as short texts in one order.
+// Test support: one replica of a group on a fake node, driven event by event. The test plays the other replicas, the disk and the
+// clock. The replica's calls to its log, node and listener are recorded as short strings in one trace.
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asNodeId, asOffset, type NodeId, type Offset } from '../../base/brand.ts'
@@ -24,10 +24,10 @@ import { at, FakeLog, type FakeLogOptions, oneRecord, show } from './fake-log.ts
 
 export interface LoneGroupOptions extends FakeLogOptions {
   readonly voters?: number
-  /** Others that can be reached when the group starts. */
+  /** The peers that are reachable when the group starts. */
   readonly up?: readonly number[]
   readonly level?: number
-  /** Named by the test where it starts the group itself. */
+  /** Set to false if the test starts the group itself. */
   readonly started?: boolean
   readonly commitMayWait?: boolean
 }
@@ -37,46 +37,46 @@ export interface Sent {
   readonly lane: Lane
   readonly message: Message<WireBatch>
   readonly bytes: Uint8Array
-  /** The connection says that it has the frame. */
+  /** Call this to simulate that the connection has consumed the frame. */
   readonly onTaken: FrameNotes['onTaken']
 }
 
-/** Replica 1. Its log holds epoch 1 from 0 on, all of it durable. */
+/** A replica under test on node 1. Its log holds epoch 1 from offset 0, all of it durable. */
 export class LoneGroup {
   readonly log: FakeLog
   readonly group: RaftGroup
-  /** What was asked of the log, the node and the listener, in order. */
+  /** The calls to the log, the node and the listener, in order. */
   readonly trace: string[] = []
-  /** Whether the peers take batched frames. */
+  /** Whether the peers accept batched frames. */
   batches = false
-  /** How many messages were entries of such frames. */
+  /** The number of messages that were sent as entries of batched frames. */
   entries = 0
-  /** Since `takeSent`. An entry is filled after it was added, so it is decoded later. */
+  /** The messages sent since `takeSent`. They are decoded lazily, because an entry is filled after it was added. */
   readonly #sent: (() => Sent)[] = []
   nowMs = 1_000
-  /** As the node knows it. */
+  /** The group's deadline, as last reported to the node. */
   deadlineMs = Infinity
-  /** What the node answers. */
+  /** The fake node's responses, which tests may override. */
   readonly up = new Set<number>()
   admits: GroupNode['store']['admits'] = () => true
   takes: (lane: Lane) => boolean = () => true
   confirms: () => Promise<boolean> = () => Promise.resolve(true)
-  /** What a listener wants to keep before a log start moves on. */
+  /** Returned by the listener's `beforeLogStart`, so that a test can delay a log start. */
   keeps: Promise<void> | undefined
-  /** Of the formats in this node's directory. */
+  /** The feature level of this node's directory. */
   readonly level: number
-  /** The latest level that the build of another node knows, where it is not this one. */
+  /** The highest feature level of each peer whose build differs from this one. */
   readonly knows = new Map<number, number>()
-  /** Snapshots that are sent at a time. */
+  /** Limits concurrent snapshot transfers. */
   readonly installs = new Limiter(1)
   readonly throttle: GroupNode['throttle'] = {
     acquire: () => ({ maxBytes: 1 << 20, sent: () => {}, release: () => {} }),
     config: { rate: () => Number.MAX_SAFE_INTEGER, sidesOf: () => UNTHROTTLED },
     hasProduced: false,
   }
-  /** What a learner's node answers when it is asked to verify the bucket. */
+  /** The response of a learner's node when it is asked to verify tiered storage. */
   remoteStart = ({ to }: SegmentRange): Promise<Offset | undefined> => Promise.resolve(to)
-  /** As the listener says it. */
+  /** The result of the listener's `remoteEnd`. */
   remoteEnd: Offset | undefined
   #flushes: (() => void)[] = []
 
@@ -102,7 +102,7 @@ export class LoneGroup {
     return this.group.raft
   }
 
-  /** What was told since the last call. */
+  /** Returns the trace since the last call. */
   takeTrace(): string[] {
     return this.trace.splice(0)
   }
@@ -111,17 +111,17 @@ export class LoneGroup {
     return this.#sent.splice(0).map((decode) => decode())
   }
 
-  /** `kind to node`, of what was sent since the last call. */
+  /** Returns the messages sent since the last call, as `kind to node`. */
   takeKinds(): string[] {
     return this.takeSent().map(({ to, message }) => `${message.kind} to ${to}`)
   }
 
-  /** What was accepted is durable. */
+  /** Makes all accepted writes durable. */
   sync(): void {
     this.log.sync()
   }
 
-  /** Whoever asked the store for a flush hears of it, in the next turn. */
+  /** Resolves the store's pending flushes. Their callbacks run in the next turn. */
   flush(): void {
     for (const resolve of this.#flushes.splice(0)) resolve()
   }
@@ -141,14 +141,14 @@ export class LoneGroup {
     this.group.tick()
   }
 
-  /** From another replica, as it comes off the wire. */
+  /** Delivers a message from another replica, through the wire codec. */
   receive(from: number, message: Message, batches: readonly Uint8Array[] = []): void {
     const writer = new Writer(160)
     encodeGroupMessage(writer, this.group.id, message, batches)
     this.group.receive(asNodeId(from), decodeGroupMessage(new Reader(Buffer.concat(writer.finish()))))
   }
 
-  /** An append of the leader 2 in epoch 2, which starts at 6. */
+  /** Delivers an append from leader 2 in epoch 2, which starts at offset 6. */
   append(changes: Partial<AppendRequest<never>> = {}, batches: readonly Uint8Array[] = []): void {
     this.receive(2, { ...APPEND, ...changes }, batches)
   }
@@ -160,7 +160,7 @@ export class LoneGroup {
     this.receive(from, { ...ack, logStart: asOffset(0), round, suspect: false, begunBelow: asOffset(0), ...changes })
   }
 
-  /** Stands for epoch 2, its vote is not durable yet. */
+  /** Becomes a candidate for epoch 2. Its own vote is not durable yet. */
   campaign(): void {
     this.tick()
     const reply = { kind: 'pre-vote-reply', term: asLeaderEpoch(this.raft.term) } as const
@@ -169,7 +169,7 @@ export class LoneGroup {
     assert(this.raft.role === 'candidate', `a ${this.raft.role}`)
   }
 
-  /** Leads the next epoch; its start is durable nowhere. */
+  /** Becomes the leader of the next epoch. The epoch start is not durable anywhere yet. */
   lead(): this {
     this.campaign()
     this.sync()
@@ -182,7 +182,7 @@ export class LoneGroup {
     return this
   }
 
-  /** Leads, and every follower that can be reached holds everything, as it has said. */
+  /** Becomes an established leader whose reachable followers have acknowledged everything. */
   established(): this {
     this.lead()
     this.sync()
@@ -195,12 +195,12 @@ export class LoneGroup {
     return this
   }
 
-  /** One batch of one record, as leader. */
+  /** Appends one batch of one record as leader. */
   write(payloadBytes = 20): ReturnType<RaftGroup['append']> {
     return this.group.append(oneRecord(-1, 0, payloadBytes), undefined)
   }
 
-  /** What the listener says when a follower needs a snapshot that is not there. */
+  /** The result of the listener's `snapshotWanted`. */
   snapshotComes = false
 
   #listener(group: RaftGroup, tell: (what: string) => void): GroupListener {
@@ -261,7 +261,7 @@ export class LoneGroup {
       heal: () => tell('heal'),
       failed: (what, error) => {
         tell(`${what} failed: ${String(error)}`)
-        // The process has ended; here it would be a rejection that nobody handles.
+        // A real node would exit here. Throwing would only cause an unhandled rejection.
         return undefined as never
       },
     }

@@ -73,7 +73,7 @@ export class ScriptedCluster {
     return this.simulation.settle(this.opening(id, voters))
   }
 
-  /** Leads, its start committed. */
+  /** Opens the group and waits until node 1 is its established leader. */
   async leading(): Promise<RaftGroup> {
     const group = await this.open()
     await this.until(() => group.raft.established)
@@ -89,7 +89,7 @@ export class ScriptedCluster {
     return this.simulation.run({ untilMs: this.simulation.nowMs + ms })
   }
 
-  /** Its formation, which runs. */
+  /** Starts cluster formation on node 1. */
   form(options: Pick<FormationOptions, 'adopt'> & Partial<FormationOptions>): Promise<unknown> {
     const { env, node, store } = this
     const ids = [1, ...this.peers.map(({ nodeId }) => nodeId)].map(asNodeId)

@@ -1,5 +1,5 @@
-// Test support: a node of a simulated cluster that has a transport and liveness and no groups. It says what the test has it say;
-// left to itself it votes for whoever asks, and holds what it is sent.
+// Test support: a simulated node with a transport and liveness but no groups. It sends what the test tells it to. By default it
+// grants every vote and acknowledges every append.
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asNodeId, asOffset, type LeaderEpoch, type LogId } from '../../base/brand.ts'
@@ -17,15 +17,15 @@ import { type Lane, Transport } from '../../peers/transport/transport.ts'
 export class ScriptedPeer {
   readonly nodeId: number
   readonly host: SimHost
-  /** What it heard of node 1, in order: `up`, `down`, `claims 2`, `claims nothing`, `knows 3`. */
+  /** The liveness events about node 1, in order: `up`, `down`, `claims 2`, `claims nothing`, `knows 3`. */
   readonly heard: string[] = []
-  /** Messages of groups, as `kind` with the time at which they came. */
+  /** The group messages received, with their arrival times. */
   readonly messages: { readonly kind: string; readonly group: LogId; readonly atMs: number }[] = []
-  /** First bytes of the other frames. */
+  /** The kind bytes of all other frames received. */
   readonly frames: number[] = []
-  /** Whether it answers by itself. */
+  /** Whether this peer responds automatically. */
   obliging = true
-  /** What it vouches for. */
+  /** The epoch that this peer reports for every group. */
   epoch: LeaderEpoch | undefined = asLeaderEpoch(0)
   readonly #simulation: Simulation
   readonly #ids: readonly number[]
@@ -45,7 +45,7 @@ export class ScriptedPeer {
     return this.#liveness
   }
 
-  /** A new process. */
+  /** Starts a new process for this node. */
   async start(directoryId = `d${this.nodeId}`): Promise<void> {
     const env = this.host.boot()
     const self = { nodeId: asNodeId(this.nodeId), bootId: `b${this.nodeId}.${++this.#boots}` }

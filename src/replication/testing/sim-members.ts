@@ -1,4 +1,4 @@
-// Test support: nodes of a simulated cluster with the real storage and one Raft group, without anything above.
+// Test support: simulated nodes with real storage and one Raft group, without any higher modules.
 
 import { assert } from '../../base/assert.ts'
 import { asLogId, asNodeId, asOffset, type Offset } from '../../base/brand.ts'
@@ -17,10 +17,10 @@ import { hostName, RAFT_PORT, SECRET } from '../../peers/transport/testing/sim-n
 
 export const GROUP = asLogId('group-0')
 const CONFIG = { segmentBytes: 4096, segmentMs: 1e9, indexIntervalBytes: 256 }
-/** Large appends, which go straight to their segment, begin where they need not be large for a test. */
+/** The threshold for writing an append directly to its segment is low, so that tests need no large batches. */
 const STORE = { directory: '/data', journalFirstFileBytes: 1 << 18, directBytesMin: 1 << 16 }
 
-/** Nobody follows the group. */
+/** A listener that ignores all events. */
 export const SILENT_LISTENER: GroupListener = {
   onReplicated: () => {},
   onTruncated: () => {},
@@ -51,7 +51,7 @@ export class SimMember {
     this.host = simulation.host(hostName(nodeId))
   }
 
-  /** A new process; `voters` once the directory ids of all are known. */
+  /** Starts a new process, and opens the group if the directory ids of all members are given. */
   async start(directories: ReadonlyMap<number, string> | undefined): Promise<void> {
     const env = this.host.boot()
     this.alive = true
@@ -119,7 +119,7 @@ export class SimMember {
     return result.end.offset
   }
 
-  /** What the replica has, from its local start to the commit. */
+  /** Returns the replica's record values from its local start to the commit. */
   async committed(): Promise<string[]> {
     assert(this.group !== undefined, 'the group is open')
     const { stored } = this.group
@@ -140,7 +140,7 @@ export class SimMember {
 }
 
 interface StartOptions {
-  /** Of the formats in their directories, where it is not the first. */
+  /** The feature level of the members' directories. Defaults to the first. */
   readonly level?: number
 }
 
@@ -178,7 +178,7 @@ export class SimGroup {
     return this.members.filter(({ leads }) => leads).reduce((a, b) => (a.raft.term > b.raft.term ? a : b))
   }
 
-  /** Appends and waits for the commit, on whoever leads. */
+  /** Appends on the current leader, and waits for the commit. */
   async commit(text: string, bytes?: number): Promise<void> {
     const leader = await this.leader()
     const end = leader.append(text, bytes)
@@ -197,7 +197,7 @@ export class SimGroup {
   }
 }
 
-/** Writes the first sealed segments anew, as they are, and says that tombstones went: what compaction would have done. */
+/** Simulates compaction: rewrites the first sealed segments unchanged, and marks their tombstones as removed. */
 export async function removeTombstones(
   simulation: Simulation,
   { group }: SimMember,

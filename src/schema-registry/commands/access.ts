@@ -9,7 +9,7 @@ import type { RegistryCommand, RegistryCommandKind } from './commands.ts'
 
 const { read, write, describe, describeConfigs, alterConfigs } = AclOperation
 
-/** On the subject or scope that the command names. Null: it names none, and its result is filtered instead. */
+/** The ACL operation that each command needs on its subject or scope. Null if it names none, in which case its result is filtered. */
 const OPERATIONS: Readonly<Record<RegistryCommandKind, AclOperation | null>> = {
   subjects: null,
   schemas: null,
@@ -49,13 +49,13 @@ export class RegistryAccess {
     this.#requester = requester
   }
 
-  /** For filtering: a denial is not logged. */
+  /** Checks an ACL without logging a denial. Used to filter results. */
   allows(operation: AclOperation, subject: string): boolean {
     const name = SUBJECT_RESOURCE_PREFIX + subject
     return quietly(this.#authorizer).allows(this.#requester, operation, AclResource.topic, name)
   }
 
-  /** The global scope is the cluster resource. Throws RegistryError. */
+  /** Throws RegistryError unless the operation is allowed on `scope`. The global scope maps to the cluster resource. */
   require(operation: AclOperation, scope: string): void {
     const isGlobal = scope === GLOBAL_SCOPE
     const name = SUBJECT_RESOURCE_PREFIX + scope
@@ -74,11 +74,14 @@ export class RegistryAccess {
     return versions.some(({ subject }) => this.allows(read, subject))
   }
 
-  /** The first of a schema's versions that may be read. The error does not name the subjects. Throws RegistryError. */
+  /**
+   * Returns the first of a schema's versions that the client may read. Otherwise throws a RegistryError that does not name the
+   * subjects.
+   */
   firstReadable<Version extends { readonly subject: string }>(all: readonly Version[]): Version {
     const readable = all.find(({ subject }) => this.allows(read, subject))
     if (readable !== undefined) return readable
-    // Asked again so that the denial is logged.
+    // Check again so that the denial is logged.
     const name = SUBJECT_RESOURCE_PREFIX + (all[0]?.subject ?? '')
     this.#authorizer.allows(this.#requester, read, AclResource.topic, name)
     throw new RegistryError(
@@ -87,7 +90,7 @@ export class RegistryAccess {
     )
   }
 
-  /** What can be decided without the registry's state. Throws RegistryError. */
+  /** Performs the checks that do not depend on the registry's state. Throws RegistryError. */
   check(command: RegistryCommand): void {
     const operation = OPERATIONS[command.kind]
     if (operation === null) return
@@ -97,7 +100,7 @@ export class RegistryAccess {
     if (command.kind === 'checkImport' || (command.kind === 'setMode' && command.mode === 'IMPORT')) {
       this.require(alterConfigs, GLOBAL_SCOPE)
     }
-    // It does what the compatibility level NONE would.
+    // `force` has the same effect as the compatibility level NONE, so it needs the same ACL.
     if (command.kind === 'register' && command.force === true) {
       this.require(alterConfigs, command.subject)
     }

@@ -161,7 +161,10 @@ export async function decideRegistryChange(
   return CHANGES[command.kind](context, followAlias(context, command) as never)
 }
 
-/** The global scope stands for the default context here, because other contexts have ids of their own. */
+/**
+ * Whether the scope has a version for which `counts` holds. The global scope means the default context, because other contexts have
+ * their own ids.
+ */
 function hasSubjects(table: RegistryTable, scope: string, counts: (version: SubjectVersion) => boolean): boolean {
   const { context, name } = splitSubject(scope)
   if (name !== '') return table.versions(scope).some(counts)
@@ -186,7 +189,10 @@ function requireUnreferenced(table: RegistryTable, targets: readonly SubjectVers
   }
 }
 
-/** An id's RETIRED_ID record is in the same batch as its last tombstone, so no prefix of the log forgets the id. */
+/**
+ * Returns the records that delete versions permanently. An id's RETIRED_ID record is in the same batch as its last tombstone, so no
+ * prefix of the log forgets the id.
+ */
 function purge(table: RegistryTable, subject: string, targets: readonly SubjectVersion[]): RegistryRecord[] {
   const context = contextOfSubject(subject)
   const going = new Set(targets)
@@ -205,7 +211,7 @@ function purge(table: RegistryTable, subject: string, targets: readonly SubjectV
   return records
 }
 
-/** A subject's config and mode go with its last live version. */
+/** A subject's config and mode are deleted with its last live version. */
 function settingsTombstones(table: RegistryTable, subject: string): RegistryRecord[] {
   const records: RegistryRecord[] = []
   const key = { subject }

@@ -5,7 +5,7 @@ import { contentFields, REGISTRY_MODES, registryConfig, versionFields } from '..
 
 const { array, boolean, nullable, number, object, oneOf, optional, string } = json
 
-/** As a version number. */
+/** The version number that stands for "latest". */
 export const LATEST_VERSION = -1
 
 /**
@@ -14,7 +14,7 @@ export const LATEST_VERSION = -1
  */
 const schemaInput = object({
   ...contentFields,
-  /** In a registration: the number that the new version must get, or LATEST_VERSION if only the latest one can repeat it. */
+  /** In a registration: the number that the new version must get, or LATEST_VERSION if only the latest version counts as a duplicate. */
   version: optional(number),
   /** The remaining fields need IMPORT mode. */
   id: optional(number),
@@ -47,7 +47,7 @@ export type SubjectListRequest = json.ObjectOf<typeof subjectList>
 
 export interface ListPage<Item> {
   readonly items: readonly Item[]
-  /** How much of the offset this page used up. */
+  /** How many items this page skipped toward the request's `offset`. */
   readonly skipped: number
   /** Absent on the last page. */
   readonly next?: ListCursor | undefined
@@ -71,17 +71,17 @@ const plannedVersion = object({
   guid: optional(string),
   /** `contentDigest` of what would be stored. */
   digest: string,
-  /** Qualified subjects. */
+  /** The qualified subjects that the schema references. */
   references: array(string),
 })
 export type PlannedVersion = json.Infer<typeof plannedVersion>
 
-/** `scope` is where IMPORT mode will be set; `configs` are scopes. */
+/** `scope` is where IMPORT mode will be set. `configs` lists the scopes whose configs will be imported. */
 const importPlan = { scope: string, versions: array(plannedVersion), configs: array(string) }
 export type ImportPlan = json.ObjectOf<typeof importPlan>
 
 const importVerdict = object({
-  /** In the plan's order: why it would be refused, or null. */
+  /** For each item of the plan, in order: why it would be rejected, or null. */
   versions: array(nullable(string)),
   configs: array(nullable(string)),
   limits: object({ schemaBytes: number, versions: number, freeBytes: number, freeContexts: number }),
@@ -117,7 +117,7 @@ const QUERIES = {
   subjectsOfId: command({ ...ofId, ...sliced, deleted: boolean }, array(string)),
   versionsOfId: command({ ...ofId, ...sliced, deleted: boolean }, array(object(ofVersion))),
   lookUp: command({ ...ofInput, ...formatted, deleted: boolean }, subjectVersion),
-  /** The reasons why the schema is incompatible. Without a version: with those that a registration would compare. */
+  /** Returns why the schema is incompatible. Without `version`, it checks the versions that a registration would check. */
   check: command({ ...ofInput, version: optional(number) }, array(string)),
   config: command({ scope: string, inherit: boolean }, registryConfig),
   mode: command({ scope: string, inherit: boolean }, mode),
@@ -141,7 +141,7 @@ const CHANGES = {
   setMode: command({ scope: string, mode, force: boolean }, oneOf(null)),
   /** `recursive` also deletes the modes of a context's subjects. */
   deleteMode: command({ scope: string, recursive: optional(boolean) }, mode),
-  /** False: no new schema could get these ids anyway. */
+  /** Returns false if no new schema could get these ids anyway. */
   reserveIds: command({ context: string, upTo: number }, boolean),
 }
 

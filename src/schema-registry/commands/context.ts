@@ -1,4 +1,4 @@
-// What commands are executed with, and the look-ups that they share.
+// The context that registry commands run in, and the lookups that they share.
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { SchemaFormats } from '../../schemas/schema.ts'
@@ -15,7 +15,7 @@ export interface RegistryQueryContext {
   readonly access: RegistryAccess
   readonly formats: SchemaFormats
   readonly configs: BrokerConfigs
-  /** Neither a version's text nor that of its references ever changes, so each is parsed once for all look-ups. */
+  /** Caches digests for lookups. A version's text and references never change, so each is parsed only once. */
   readonly comparableDigests: WeakMap<SchemaContent, string>
 }
 
@@ -40,7 +40,7 @@ export interface RegistryDecision<Result> {
 
 export const isLiveVersion = ({ deleted }: SubjectVersion): boolean => !deleted
 
-/** Never empty. Throws RegistryError. */
+/** Returns the subject's versions. Throws RegistryError if there are none. */
 export function requireVersions(
   table: RegistryTable,
   subject: string,
@@ -52,7 +52,7 @@ export function requireVersions(
   return versions
 }
 
-/** Throws RegistryError. */
+/** Throws RegistryError if the scope is in a read-only mode. */
 export function requireVersion(
   table: RegistryTable,
   { subject, version }: { readonly subject: string; readonly version: number },
@@ -73,7 +73,7 @@ export function requireWritable(table: RegistryTable, scope: string): void {
   throw new RegistryError('notPermitted', `${what} is in read-only mode`)
 }
 
-/** The command for the subject that an alias stands for. Deletions do not follow aliases. Throws RegistryError. */
+/** Rewrites a command on an alias to the subject that it stands for. Deletions do not follow aliases. Throws RegistryError. */
 export function followAlias<Command extends RegistryCommand>(
   { table, access }: RegistryQueryContext,
   command: Command,

@@ -1,4 +1,4 @@
-// The metadata and rules of a version: what a new one gets, and whether a stored one has what a request asks for.
+// Data contracts (a version's metadata and rules): computes a new version's contract, and matches stored ones against a request.
 
 import { isSameJson, mergeMetadata, mergeRuleSets } from '../content.ts'
 import type { RegistryConfig, SchemaContent, SchemaMetadata, SubjectVersion } from '../model.ts'
@@ -31,7 +31,7 @@ function configured(config: RegistryConfig, { metadata, ruleSet }: DataContract)
   }
 }
 
-/** The input's metadata and rules, or else the latest version's, between those of the config. */
+/** Returns the input's metadata and rules, or else the latest version's, merged with the config's defaults and overrides. */
 export function requestedContract(table: RegistryTable, { subject, input }: ContractRequest): DataContract {
   const latest = table.versions(subject).findLast(isLiveVersion)
   return configured(table.effectiveConfig(subject), {
@@ -40,7 +40,7 @@ export function requestedContract(table: RegistryTable, { subject, input }: Cont
   })
 }
 
-/** It states its version if the request names one, or if the metadata that it gets does. */
+/** Returns a new version's contract. It includes `confluent:version` if the request names a version or the metadata already has one. */
 export function contractOfNewVersion(table: RegistryTable, request: ContractRequest, version: number): DataContract {
   const contract = requestedContract(table, request)
   if (request.input.version === undefined && statedVersion(contract) === undefined) return contract
@@ -48,7 +48,7 @@ export function contractOfNewVersion(table: RegistryTable, request: ContractRequ
   return { ...contract, metadata: mergeMetadata(contract.metadata, stated) }
 }
 
-/** Ignores the stated version. */
+/** Compares metadata and rules, ignoring `confluent:version`. */
 export function isSameContract(a: DataContract, b: DataContract): boolean {
   return (
     isSameJson(withoutVersion(a.metadata), withoutVersion(b.metadata)) &&
@@ -60,7 +60,10 @@ export function isSameContract(a: DataContract, b: DataContract): boolean {
 export const followsConfig = (config: RegistryConfig, version: SubjectVersion): boolean =>
   isSameContract(version, configured(config, version))
 
-/** A test for versions. Metadata and rules count only if the input has them, with or without those of the config. */
+/**
+ * Returns a predicate for versions that match the request's metadata and rules, as given or merged with the config's. A part that the
+ * input omits matches anything.
+ */
 export function hasContractOf(table: RegistryTable, request: ContractRequest): (version: SubjectVersion) => boolean {
   const { input } = request
   const merged = requestedContract(table, request)

@@ -1,4 +1,4 @@
-// What `chronik schema import` asks beside Confluent's API: what an import would run into, and to reserve the ids that it skips.
+// Extensions to Confluent's API for `chronik schema import`: a dry run of an import, and reserving the ids that it skips.
 
 import { AclOperation } from '../../security/rights.ts'
 import { contentDigest } from '../content.ts'

@@ -1,4 +1,4 @@
-// Lists of subjects and schemas, in pages that each take a short turn of the event loop and a small RPC.
+// Lists subjects and schemas in pages, each small enough for one short event loop turn and one small RPC.
 
 import { AclOperation } from '../../security/rights.ts'
 import type { SubjectVersion } from '../model.ts'
@@ -9,7 +9,7 @@ import { isLiveVersion, type RegistryQueryContext } from './context.ts'
 const PAGE_STEPS = 2000
 const PAGE_CHARACTERS = 128 * 1024
 
-/** Each step is a place in the list, and the item there unless it is filtered out. */
+/** Each step is a cursor position and the item there, or undefined if the item is filtered out. */
 type Steps<Item> = Iterable<readonly [ListCursor, Item | undefined]>
 
 export const passesDeletedFilter = (filter: DeletedFilter, isDeleted: boolean): boolean =>
@@ -43,7 +43,7 @@ export function listSchemas(context: RegistryQueryContext, request: SubjectListR
   return pageOf(steps(), request)
 }
 
-/** The subjects from the cursor on, each with whether it has the prefix and may be seen. */
+/** Yields the subjects from the cursor on, each with whether it matches the prefix and the client may see it. */
 function* candidates(
   { table, access }: RegistryQueryContext,
   { prefix, after }: SubjectListRequest,

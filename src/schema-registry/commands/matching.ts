@@ -1,4 +1,4 @@
-// Which stored version a client's schema is: for a look-up, and for a registration that repeats an earlier one.
+// Finds the stored version that matches a client's schema, for a lookup or for a registration that repeats an earlier one.
 
 import { isProtoDescriptor } from '../../schemas/schema.ts'
 import { isSameJson, isSameSchema, textDigest } from '../content.ts'
@@ -40,7 +40,7 @@ export async function lookUpVersion(
   return undefined
 }
 
-/** The live version that makes the registration of `schema` unnecessary. Throws RegistryError. */
+/** Returns the live version that this registration duplicates, if there is one. Throws RegistryError. */
 export async function repeatedVersion(
   context: RegistryQueryContext,
   { subject, input }: RegistryCommand<'register'>,
@@ -53,7 +53,7 @@ export async function repeatedVersion(
     search(context, { subject, input, schema, candidates, ignoresSpelling: false }, (one) => followsConfig(config, one))
   const eligible = input.version === LATEST_VERSION ? live.slice(-1) : live
   const found = await among(eligible.filter((one) => hasNumberOf(input, one)))
-  // Metadata that was copied from another version states that version. The first registration corrected it.
+  // Metadata copied from another version still names that version, and the first registration corrected it.
   const stated = Number(statedVersion(input))
   const next = (table.versions(subject).at(-1)?.version ?? 0) + 1
   if (found !== undefined || !(stated > 0) || stated === next) return found
@@ -79,7 +79,7 @@ async function search(
   const fits = (one: SubjectVersion): boolean => hasContract(one) && isEligible(one)
   const exact = candidates.filter((one) => isSameSchema(one, schema) && fits(one))
   const newest = exact.at(-1)
-  // A copy that differs only by stating its version does not take the original's place.
+  // Prefer the original over a copy that differs only by having `confluent:version`.
   const isOriginal = (one: SubjectVersion): boolean =>
     statedVersion(one) === undefined && isSameContract(one, newest ?? one)
   if (newest !== undefined) return exact.findLast(isOriginal) ?? newest
@@ -87,7 +87,7 @@ async function search(
   const wanted = alike.length === 0 ? undefined : await comparableDigest(context, subject, schema)
   if (wanted === undefined) return undefined
   for (const one of alike.toReversed()) {
-    // It may have been deleted, with its references, while another was being parsed.
+    // The version may have been deleted, with its references, while another was being parsed.
     const isUnchanged = (): boolean => context.table.version(subject, one.version)?.deleted === one.deleted
     if (!isUnchanged()) continue
     if ((await comparableDigest(context, subject, one)) === wanted && isUnchanged()) return one
@@ -105,7 +105,10 @@ function maySpellSameSchema({ schema, ignoresSpelling }: Search, one: SubjectVer
   return schema.schemaType === 'PROTOBUF' && (ignoresSpelling || one.schema === schema.schema)
 }
 
-/** Undefined if the schema exceeds a limit once its references are inlined. No client's text can equal it then. */
+/**
+ * Returns a digest that ignores spelling. Undefined if the schema exceeds a limit once its references are inlined, since no client's
+ * text can equal it then.
+ */
 async function comparableDigest(
   { table, formats, comparableDigests }: RegistryQueryContext,
   subject: string,

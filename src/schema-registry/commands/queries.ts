@@ -14,7 +14,7 @@ import { listSchemas, listSubjects, passesDeletedFilter } from './lists.ts'
 import { lookUpVersion } from './matching.ts'
 import { canonicalize, compatibilityProblems, inFormat } from './schemas.ts'
 
-/** Of the users of one id or version, which are sent in one piece. */
+/** The most subjects, versions or referrers returned for one id or version, because the response is not paged. */
 const USAGES_MAX = 5000
 
 type Queries = {
@@ -91,7 +91,7 @@ const QUERIES: Queries = {
   check: async (context, command) => {
     const { table } = context
     const { subject, version } = command
-    // A subject's first schema is compatible with the "latest" version. A missing subject is no error here, a missing version is.
+    // A subject's first schema counts as compatible with "latest". A missing subject is not an error here, but a missing version is.
     const isFirst = !table.versions(subject).some(isLiveVersion)
     if (isFirst && version !== undefined && version !== LATEST_VERSION) throw versionNotFound(version)
     const versions = version === undefined || isFirst ? undefined : [requireVersion(table, { subject, version }, false)]
@@ -146,7 +146,10 @@ const sliced = <Item>(items: readonly Item[], { offset, limit }: Slice): readonl
 const usages = <Item>(items: readonly Item[], { offset, limit }: Slice): readonly Item[] =>
   sliced(items, { offset, limit: Math.min(limit, USAGES_MAX) })
 
-/** A deserializer names its subject without a context, and ids overlap, so the context that has the id under that name wins. */
+/**
+ * A deserializer names its subject without a context, and ids overlap between contexts, so prefer the context that has the id under
+ * that subject.
+ */
 function versionsWithId(
   table: RegistryTable,
   { id, scope }: { readonly id: number; readonly scope: string },

@@ -1,4 +1,4 @@
-// Decides a registration. An id stands for one content for ever: it is reused only for equal content, also in IMPORT mode.
+// Decides a registration. An id identifies one content forever: it is reused only for equal content, even in IMPORT mode.
 
 import { asGuid, contentDigest, contentFingerprint, isSameContent, mergeMetadata, mergeRuleSets } from '../content.ts'
 import { RegistryError } from '../errors.ts'
@@ -23,12 +23,12 @@ type Register = RegistryCommand<'register'>
 type Registered = RegistryResult<'register'>
 type Placed = Pick<SubjectVersion, 'id' | 'version' | 'deleted'> & { readonly guid?: string | undefined }
 
-/** Metadata and rules accumulate from the request and the config. */
+/** The limit on a version's metadata and rules after those of the request and the config are merged. */
 const CONTRACT_CHARACTERS_MAX = 256 * 1024
 
 const notPermitted = (message: string): RegistryError => new RegistryError('notPermitted', message)
 
-/** The result of a registration that repeats an earlier one. It needs no place in the queue of changes. Throws RegistryError. */
+/** Returns the result of a registration that repeats an earlier one, which can skip the queue of changes. Throws RegistryError. */
 export async function findRegistered(
   context: RegistryQueryContext,
   command: Register,
@@ -43,11 +43,11 @@ export async function findRegistered(
   return found && { registered: await inFormat(context, found, command.format), isNew: false }
 }
 
-/** A stated version below 1 asks for a new version each time. */
+/** Whether the registration is idempotent. A `confluent:version` below 1 asks for a new version each time. */
 export const isRepeatableRegistration = ({ input }: Register): boolean =>
   input.id !== undefined || Number(statedVersion(input) ?? 1) > 0
 
-/** Outside IMPORT mode, a client can choose neither a GUID nor that a version is deleted. */
+/** Outside IMPORT mode, a client can neither choose a GUID nor register a version as deleted. */
 function requireAsAsked({ subject, input }: Register, version: SubjectVersion): void {
   if (input.deleted !== true && (input.guid ?? version.guid) === version.guid) return
   throw notPermitted(`Subject ${subject} is not in import mode, so guid and deleted cannot be set`)
@@ -112,7 +112,7 @@ async function nextVersion(context: RegistryChangeContext, command: Register) {
   return { version: newVersion(context, subject, content, placed), isNew: true }
 }
 
-/** Checks no compatibility, and inherits no metadata or rules. */
+/** Builds the version for an import, without checking compatibility or inheriting metadata and rules. */
 async function importedVersion(context: RegistryChangeContext, command: Register, id: number) {
   const { table } = context
   const { subject, input } = command
@@ -170,7 +170,7 @@ function newVersion(
     return holder === undefined || isSameContent(holder, content)
   }
   const hash = contentFingerprint(content)
-  // One text can be a schema of two types, and MD5 collisions can be constructed.
+  // The fingerprint may be taken: one text can be a schema of two types, and MD5 collisions can be constructed.
   const guid = placed.guid ?? (isFree(hash) ? hash : asGuid(contentDigest(content)))
   if (!isFree(guid)) throw notPermitted(`Another schema has the GUID ${guid}.`)
   const { id, version, deleted } = placed

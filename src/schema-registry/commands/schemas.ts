@@ -22,7 +22,7 @@ export function requireSchemaValue<Value>(result: SchemaResult<Value>): Value {
 const missingReference = ({ name, subject, version }: SchemaReference): RegistryError =>
   invalid(`the reference ${name} names version ${version} of ${subject}, which does not exist`)
 
-/** The schema with all its direct and indirect references. Of two references with one name, the first counts. Throws RegistryError. */
+/** Returns the schema with all its direct and indirect references. If two references share a name, the first wins. Throws RegistryError. */
 export function schemaSourceOf(
   table: RegistryTable,
   subject: string,
@@ -99,7 +99,7 @@ export async function canonicalize(
 export const sortedByName = (references: readonly SchemaReference[]): SchemaReference[] =>
   references.toSorted((a, b) => (a.name < b.name ? -1 : 1))
 
-/** Why the schema may not follow the given versions, by default the subject's live ones. Throws RegistryError. */
+/** Returns why the schema is incompatible with the given versions, by default the subject's live ones. Throws RegistryError. */
 export async function compatibilityProblems(
   { table, formats }: RegistryQueryContext,
   subject: string,
@@ -115,7 +115,7 @@ export async function compatibilityProblems(
     .slice(level.endsWith('_TRANSITIVE') ? 0 : -1)
   const schema = schemaSourceOf(table, subject, content)
   const policy = config.compatibilityPolicy ?? 'STRICT'
-  // Newest first and a few at a time: the references of thousands of versions are not resolved in one turn of the event loop.
+  // Check newest first and a few at a time, so that thousands of versions' references are not resolved in one event loop turn.
   while (compared.length > 0) {
     const earlier = compared
       .splice(-VERSIONS_PER_CHECK)
@@ -139,7 +139,7 @@ export async function inFormat<Version extends SubjectVersion>(
     (format === 'resolved' && version.schemaType === 'AVRO')
   if (!applies) return version
   const source = schemaSourceOf(table, version.subject, version, (referenced) => {
-    // This format shows the text of every direct and indirect reference.
+    // The "resolved" format reveals the text of every direct and indirect reference.
     if (format === 'resolved') access.require(AclOperation.read, referenced)
   })
   return { ...version, schema: requireSchemaValue(await formats.render(source, format)) }

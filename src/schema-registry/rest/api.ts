@@ -77,7 +77,7 @@ export class RegistryApi {
 
   async #run(command: RegistryCommand, requester: Requester): Promise<unknown> {
     const { log, timers } = this.#options.env
-    // Pages of a list that come from this node's own table would otherwise follow each other without a turn of the event loop.
+    // Yield to the event loop, which pages served from this node's own table would otherwise block.
     if ('after' in command) await new Promise<void>((resolve) => timers.soon(resolve))
     if (!isRegistryChange(command)) return this.#registry.run(command, requester)
     try {
@@ -86,7 +86,7 @@ export class RegistryApi {
       return result
     } catch (error) {
       const isRefusal = error instanceof RegistryError && !isUnknownOutcome(error)
-      // The authorizer has logged a denial.
+      // Skip authorization failures, which the authorizer has already logged.
       if (!isRefusal || error.status !== 403) {
         auditRegistryChange(log, requester, { change: command, outcome: isRefusal ? 'failed' : 'unknown' })
       }

@@ -35,7 +35,7 @@ export function auditRegistryChange(
   auditChange(log, requester, { action: ACTIONS[change.kind], message: MESSAGES[outcome], outcome, fields })
 }
 
-/** Undefined: nothing was changed. Serializers repeat their registrations at every start. */
+/** Returns undefined if nothing was changed, as when a serializer repeats its registration at startup. */
 function fieldsOf(change: Change, result: unknown): LogFields | undefined {
   switch (change.kind) {
     case 'register': {

@@ -19,14 +19,14 @@ import { DEFAULT_CONTEXT, parseContext, parseScope, parseSubject } from '../subj
 
 export const GUID_PATTERN = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
 
-/** Of one metadata object or rule set, and of all references of a schema, as JSON. */
+/** The size limit, as JSON, for one metadata object, one rule set, or all references of a schema. */
 const PART_CHARACTERS_MAX = 64 * 1024
 const RULE_KINDS = ['TRANSFORM', 'CONDITION'] as const
 const MIGRATION_MODES = ['UPGRADE', 'DOWNGRADE', 'UPDOWN'] as const
 const RECORD_MODES = ['WRITE', 'READ', 'WRITEREAD'] as const
-/** Registries add these to the versions that they return, and tools send such a version back. They describe it, and set nothing. */
+/** Read-only fields that registries add to the versions they return. Tools send them back, so they are ignored. */
 const DESCRIPTIVE_FIELDS = ['subject', 'ts', 'md5', 'maxId', 'schemaTags', 'aliases', 'associations']
-/** Checks of Confluent's registry that this one never makes, so they can only be false. */
+/** Settings for checks that Confluent's registry has and this one lacks, so they can only be false. */
 const ABSENT_CHECKS = ['validateFields', 'validateRules']
 export const IMPORT_PLAN_ITEMS_MAX = 500
 
@@ -89,7 +89,7 @@ class Fields {
     throw this.error(`${name} must be an integer from -1 to ${SCHEMA_ID_MAX}`)
   }
 
-  /** Clients match on the start of Confluent's message, so `what` is its word for the field. */
+  /** Clients match on the start of Confluent's error message, so `what` must be Confluent's term for the field. */
   oneOf<Value extends string>(name: string, values: readonly Value[], what = 'request'): Value | undefined {
     const given = this.string(name)?.toUpperCase() ?? ''
     const value = values.find((one) => one === given)

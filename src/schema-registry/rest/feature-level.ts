@@ -1,4 +1,4 @@
-// Keeps options of `Level.REGISTRY_OPTIONS` from a leader of an older version, which would ignore them and report success.
+// Rejects options of `Level.REGISTRY_OPTIONS` below that feature level, because an older leader would ignore them and report success.
 
 import { Level, LEVEL_FEATURE } from '../../base/format-level.ts'
 import type { RegistryCluster } from '../cluster.ts'
@@ -47,7 +47,7 @@ export async function runAtFeatureLevel(
     if (versions.at(-1) === version) return result
   }
   throw new RegistryError(
-    // To an importer, such a cluster looks like one of an older version.
+    // Answer 404, so that an importer treats the cluster like one of an older version.
     command.kind === 'checkImport' || command.kind === 'reserveIds' ? 'notFound' : 'notPermitted',
     `${option} needs ${LEVEL_FEATURE} ${Level.REGISTRY_OPTIONS}: run "chronik cluster upgrade".`,
   )

@@ -20,7 +20,7 @@ const PARAMETERS: ReadonlySet<string> = new Set(
   permanent recursive referenceFormat reference_format subject subjectPrefix value verbose`.split(/\s+/),
 )
 
-/** Confluent's registry has these. Like it, this one returns the stored text for a format that it has never heard of. */
+/** Formats that only Confluent's registry supports. For any other unknown format, both registries return the stored text. */
 const UNSUPPORTED_FORMATS = ['ignore_extensions', 'logical']
 
 export interface RestRequestParts {
@@ -62,7 +62,7 @@ export class RestRequest {
     return parseSubject(this.param('subject'), this.context)
   }
 
-  /** Without a subject in the path: the context, or the whole registry. */
+  /** The subject in the path or, if there is none, the context or the whole registry. */
   get scope(): string {
     const scope = parseScope(this.param('subject'), this.context)
     return scope === joinSubject(GLOBAL_CONTEXT, '') ? GLOBAL_SCOPE : scope
@@ -98,7 +98,7 @@ export class RestRequest {
     throw new RegistryError('badRequest', `The format ${format} is not supported.`)
   }
 
-  /** Python's client sends `True`. */
+  /** Parses a boolean parameter, ignoring case because Python's client sends `True`. */
   flag(name: string): boolean {
     const value = this.query.get(name) ?? ''
     if (/^(true|false)?$/i.test(value)) return value.toLowerCase() === 'true'
@@ -117,7 +117,7 @@ export class RestRequest {
     return this.flag('deleted') ? 'with' : 'without'
   }
 
-  /** A negative limit is none. */
+  /** The `offset` and `limit` parameters. A negative limit means no limit. */
   get slice(): { readonly offset: number; readonly limit: number } {
     const [offset = 0, limit = -1] = ['offset', 'limit'].map((name) => {
       const text = this.query.get(name) ?? ''

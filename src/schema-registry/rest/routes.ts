@@ -32,7 +32,7 @@ export class RawBody {
 /** Resolves to the response's JSON value, to a RawBody, or to undefined for no content. */
 export type RegistryRoute = (request: RestRequest, run: RunRegistryCommand) => Promise<unknown>
 
-/** Clients take a schema without a type for Avro. */
+/** Omits `schemaType` for Avro, which clients assume by default. */
 function contentJson({ guid, schemaType, references, metadata, ruleSet, schema }: SubjectVersion) {
   return {
     guid,
@@ -70,7 +70,7 @@ async function getById(request: RestRequest, run: RunRegistryCommand) {
   return inReferenceFormat(request, await run({ kind: 'byId', ...schemaId, format, withMaxId }))
 }
 
-/** Only a registration gives the version -1 a meaning. */
+/** Drops the version -1, which has a meaning only in a registration. */
 function queryArguments({ schemaArguments }: RestRequest): RestRequest['schemaArguments'] {
   const { input } = schemaArguments
   if (input.version !== LATEST_VERSION) return schemaArguments
@@ -84,7 +84,7 @@ async function check(request: RestRequest, run: RunRegistryCommand, version?: nu
   return { is_compatible: messages.length === 0, ...(request.flag('verbose') ? { messages } : {}) }
 }
 
-/** The first page is fetched before the response begins, so that its error is the response. */
+/** Streams a paged list. The first page is fetched before the response starts, so that an error can still set the status. */
 async function list<Item>(
   request: RestRequest,
   prefix: string,
@@ -140,7 +140,7 @@ const SETTINGS: Readonly<Record<string, RegistryRoute>> = {
   }),
 }
 
-/** A client whose base URL names a context takes that context's settings for the global ones, which always exist. */
+/** A client whose base URL names a context treats that context's settings as the global ones, which must always exist. */
 const inherits = (request: RestRequest): boolean => request.flag('defaultToGlobal') || request.param('subject') === ''
 
 /** By method and path. Associations have no route: on a 404, serializers derive the subject from the topic's name. */

@@ -8,11 +8,14 @@ const RESTORE_LEAP = 100_000
 /** The leap grows with the age of the backup, so that a second restore of one backup also skips the ids of the first. */
 const MS_PER_SKIPPED_ID = 10_000
 
-/** The table's floors if they were written to this topic, and otherwise those to write first. `idleMs`: the age of the last record. */
+/**
+ * Returns the table's floors if they were written to this topic, or else the new floors to write first. `idleMs` is the age of the
+ * last record.
+ */
 export function currentIdFloors(table: RegistryTable, topicId: string, idleMs: number): IdFloors {
   if (table.floors?.topicId === topicId) return table.floors
   const floors = table.floors ?? { topicId, contexts: {}, otherContexts: 1 }
-  // Ids without floors were restored too: compaction moves the floors behind older schemas, and a backup may end before them.
+  // A table with ids but no floors was restored too: compaction moves the floors after older schemas, and a backup may end before them.
   if (table.floors === undefined && table.highestIds.size === 0) return floors
   const leap = RESTORE_LEAP + Math.floor(Math.max(0, idleMs) / MS_PER_SKIPPED_ID)
   const contexts = [...new Set([...table.highestIds.keys(), ...Object.keys(floors.contexts)])].map(

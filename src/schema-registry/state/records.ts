@@ -23,7 +23,7 @@ interface RecordsByType {
   SCHEMA: Keyed<{ readonly subject: string; readonly version: number }, SubjectVersion>
   /** Soft-deletes the subject's versions up to `version`. */
   DELETE_SUBJECT: Keyed<{ readonly subject: string }, { readonly subject: string; readonly version: number }>
-  /** The subject is a scope. */
+  /** `subject` holds a scope: a subject, a context or the whole registry. */
   CONFIG: Keyed<{ readonly subject: string }, RegistryConfig>
   MODE: Keyed<{ readonly subject: string }, { readonly mode: RegistryMode }>
   CONTEXT: Keyed<{ readonly context: string }, { readonly context: string }>
@@ -56,7 +56,7 @@ export function encodeRegistryRecord(record: RegistryRecord): {
   readonly value: Uint8Array | null
 } {
   const { keytype } = record
-  // Compaction compares keys byte by byte.
+  // The field order is fixed, because compaction compares keys byte by byte.
   const fields = Object.keys(SHAPES[keytype].key).map((name) => {
     const field = (record.key as Fields)[name]
     return [name, field === GLOBAL_SCOPE ? null : field]
@@ -75,7 +75,7 @@ function stored(value: SubjectVersion): Fields {
 
 const jsonBytes = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value))
 
-/** Undefined: an unknown key type. Throws ProtocolError. */
+/** Returns undefined for an unknown key type. Throws ProtocolError. */
 export function decodeRegistryRecord(record: Pick<LogRecord, 'key' | 'value'>): RegistryRecord | undefined {
   const parsed = parseObject(record.key ?? new Uint8Array(0))
   if (!Object.hasOwn(SHAPES, String(parsed['keytype']))) return undefined

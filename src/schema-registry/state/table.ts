@@ -16,7 +16,7 @@ interface ContextIds {
   highest: number
 }
 
-/** What an entry's objects and index slots take beside its text. */
+/** The memory that an entry's objects and index slots take in addition to its text. */
 const ENTRY_BYTES = 600
 const RETIRED_ID_BYTES = 150
 const NONE: readonly never[] = []
@@ -28,7 +28,7 @@ export function entryBytes(subject: string, value: object): number {
 }
 
 export class RegistryTable {
-  /** Each subject's versions ascend, and include the soft-deleted ones. No list is empty. */
+  /** Each subject's versions in ascending order, including soft-deleted ones. No list is empty. */
   readonly #subjects = new Map<string, Version[]>()
   readonly #ids = new Map<string, ContextIds>()
   /** By GUID and by fingerprint. */
@@ -37,7 +37,7 @@ export class RegistryTable {
   readonly #configs = new Map<string, RegistryConfig>()
   readonly #modes = new Map<string, { readonly mode: RegistryMode }>()
   readonly #contexts = new Set<string>()
-  /** Built by the first listing, and maintained from then on. */
+  /** The sorted subject names. Built by the first listing, and maintained from then on. */
   #sorted: string[] | undefined
   #floors: IdFloors | undefined
   #versionCount = 0
@@ -84,17 +84,17 @@ export class RegistryTable {
     return this.#floors
   }
 
-  /** Without the default context. */
+  /** All contexts except the default one. */
   get contexts(): ReadonlySet<string> {
     return this.#contexts
   }
 
-  /** By context, including deleted contexts: the highest id that it has ever had. */
+  /** The highest id that each context has ever had, including deleted contexts. */
   get highestIds(): ReadonlyMap<string, { readonly highest: number }> {
     return this.#ids
   }
 
-  /** In ascending order, beginning at `first`. Use it up before the next `apply`. */
+  /** Yields the subjects in ascending order, starting at `first`. The iterator is invalid after the next `apply`. */
   *subjectsFrom(first: string): Iterable<string> {
     const sorted = (this.#sorted ??= [...this.#subjects.keys()].toSorted())
     for (let i = firstIndex(sorted, (name) => name >= first); i < sorted.length; i++) {

@@ -5,7 +5,10 @@ import type { SchemaContent } from '../model.ts'
 import type { RegistryTable } from '../state/table.ts'
 import { joinSubject, qualifySubject } from '../subjects.ts'
 
-/** Undefined: a live version of the subject has the schema. The text does not tell whether the schema exists elsewhere. */
+/**
+ * Returns undefined if a live version of the subject has the schema. The error text does not reveal whether the schema exists
+ * elsewhere.
+ */
 export function schemaIdProblem(
   table: RegistryTable,
   { schema, context, topic, field, strategy }: SchemaIdQuestion,

@@ -10,7 +10,7 @@ import { frameWithSchemaId } from '../../schemas/records/framing.ts'
 import type { RegistryOptions } from '../cluster.ts'
 import { SchemaIdValidator } from './validator.ts'
 
-test('a batch is not refused by an answer that is older than the batch', async () => {
+test('a batch is not rejected because of a lookup that started before the batch arrived', async () => {
   const answers: ((problem: string | null) => void)[] = []
   const run = () => new Promise<never>((resolve) => answers.push(resolve as never))
   const options = { env: { clock: new FakeClock().clock }, cluster: { nodeId: 1 } }

@@ -19,14 +19,14 @@ import { RegistryError } from '../errors.ts'
 import type { SchemaRegistry } from '../registry.ts'
 import { DEFAULT_CONTEXT, parseContext } from '../subjects.ts'
 
-/** Null: the batch may be appended. */
+/** The reason for rejecting a batch, or null if it may be appended. */
 export type SchemaIdVerdict = {
   readonly error: ErrorCode
   readonly message: string
   readonly recordErrors: readonly RecordError[]
 } | null
 
-/** A cached id is checked again in the background after the first time, and no longer trusted after the second. */
+/** A cached id is rechecked in the background after `REFRESH_MS`, and no longer trusted after `EXPIRY_MS`. */
 const REFRESH_MS = 10_000
 const EXPIRY_MS = 30_000
 const CACHED_MAX = 20_000
@@ -41,7 +41,7 @@ const FIELDS = [
 
 interface Use {
   readonly question: SchemaIdQuestion
-  /** The first records that have this id. */
+  /** The indexes of the first records that use this id. */
   readonly indexes: number[]
 }
 
@@ -50,7 +50,7 @@ export class SchemaIdValidator {
   readonly #env: RegistryOptions['env']
   readonly #requester: Requester
   readonly #refused: Counter
-  /** When each valid id was asked about, on the monotonic clock; oldest first. */
+  /** When each valid id was looked up, on the monotonic clock, oldest first. */
   readonly #valid = new Map<string, number>()
   readonly #asking = new Map<string, Promise<string | null | RegistryError>>()
 
@@ -99,7 +99,7 @@ export class SchemaIdValidator {
     return true
   }
 
-  /** A question that is already in flight may predate the registration, so its refusal does not count. */
+  /** A lookup that is already in flight may predate the registration, so a rejection from it is checked again. */
   async #askNow(question: SchemaIdQuestion): Promise<string | null | RegistryError> {
     const earlier = this.#asking.get(JSON.stringify(question))
     if (earlier === undefined) return this.#ask(question)
@@ -107,7 +107,7 @@ export class SchemaIdValidator {
     return typeof answer === 'string' ? this.#ask(question) : answer
   }
 
-  /** Resolves to why the id is invalid, to null if it is valid, or to why the registry could not tell. */
+  /** Resolves to null if the id is valid, to the reason if it is invalid, or to an error if the registry could not answer. */
   #ask(question: SchemaIdQuestion): Promise<string | null | RegistryError> {
     const key = JSON.stringify(question)
     const pending = this.#asking.get(key)

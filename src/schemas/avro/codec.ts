@@ -1,4 +1,4 @@
-// Avro records.
+// The codec that converts Avro records between binary and JSON.
 
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
 import type { RecordCodec } from '../records/codec.ts'

@@ -1,5 +1,5 @@
-// Whether a reader's schema resolves a writer's (Avro specification, "Schema Resolution"). The verdicts and rule names are those of
-// Apache Avro's Java checker, with which test/compat/schemas compares them.
+// Checks whether a reader's schema can resolve a writer's (Avro specification, "Schema Resolution"). The results and rule names match
+// Apache Avro's Java checker, against which test/compat/schemas compares them.
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import { StepBudget } from '../errors.ts'
@@ -15,7 +15,7 @@ import {
   isAvroNamed,
 } from './types.ts'
 
-/** For each type of a reader, the other types that it can read. */
+/** For each reader type, the writer types that can be promoted to it. */
 const PROMOTIONS: Partial<Record<AvroType['kind'], readonly AvroType['kind'][]>> = {
   long: ['int'],
   float: ['int', 'long'],
@@ -64,7 +64,7 @@ class Resolution {
       if (differences.length === 0) return []
       if (branch.kind === writer.kind) nearest ??= differences
     }
-    // What is wrong inside the corresponding branch tells the user more than that no branch matches.
+    // The differences inside the corresponding branch are more helpful than "no branch matches".
     const description = `the reader's union has no branch for the writer's ${describe(writer)}`
     return nearest ?? [here('MISSING_UNION_BRANCH', description)]
   }
@@ -98,7 +98,7 @@ class Resolution {
     const results = getOrInsert(this.#records, reader, () => new Map<AvroRecord, Differences>())
     const known = results.get(writer)
     if (known !== undefined) return known
-    // A recursive pair is compatible unless something else in it is not.
+    // Assume that the pair is compatible while comparing it, so that recursive types terminate.
     results.set(writer, [])
     const differences = this.#fields(reader, writer)
     results.set(writer, differences)

@@ -1,11 +1,11 @@
-// Decodes Avro's binary encoding to JSON text. The bytes are untrusted: no count in them is believed before its items are read.
+// Decodes Avro's binary encoding to JSON text. The bytes are untrusted, so no count is relied on before its items have been read.
 
 import { type JsonKind, RECORD_DEPTH_MAX, InvalidRecordError } from '../records/codec.ts'
 import type { BareBranches } from './json-kinds.ts'
 import { bytesLogicalType, integerLogicalType } from './logical-types.ts'
 import { type AvroCollection, type AvroType, avroTypeName, type AvroUnion } from './types.ts'
 
-/** Nulls take no bytes and field names are repeated, so the output is bounded apart from the input. */
+/** The output needs its own limit, because nulls take no input bytes and field names are repeated. */
 const OUTPUT_CHARACTERS = { base: 256 * 1024, perByte: 200, max: 32 * 1024 * 1024 }
 
 const KIND_BY_FIRST_CHAR: Readonly<Record<string, JsonKind>> = {
@@ -154,7 +154,7 @@ class AvroDecoder {
   }
 }
 
-/** 0.1 rather than 0.10000000149011612. */
+/** Returns the shortest decimal that round-trips as a float: 0.1 rather than 0.10000000149011612. */
 function shortestFloat(float: number): number {
   for (let digits = 1; digits <= 9 && float !== 0; digits++) {
     const rounded = Number(float.toPrecision(digits))

@@ -1,4 +1,4 @@
-// Whether a field's default has the field's type, as strictly as Apache Avro 1.12 checks it.
+// Checks that a field's default value matches the field's type, as strictly as Apache Avro 1.12 does.
 
 import type { StepBudget } from '../errors.ts'
 import { exactInteger, type ExactJson, ExactNumber, ExactObject } from '../exact-json.ts'

@@ -8,12 +8,12 @@ import { avroJsonKinds, type BareBranches } from './json-kinds.ts'
 import { bytesLogicalType, integerLogicalType } from './logical-types.ts'
 import { type AvroRecord, type AvroType, avroTypeName, type AvroUnion, isAvroNamed } from './types.ts'
 
-/** Avro encodes numbers as Protobuf does sint64, float and double. */
+/** A deferred write. It uses Protobuf's writer, because Avro encodes numbers like Protobuf's sint64, float and double. */
 type Write = (writer: BinaryWriter) => void
 
 interface Place {
   readonly path: string
-  /** A default is written in terms of the underlying type, and its unions are never wrapped. */
+  /** True while encoding a field's default, which uses the underlying type rather than the logical type and never wraps unions. */
   readonly isDefault: boolean
 }
 
@@ -88,7 +88,7 @@ class AvroEncoder {
         return sequence([(writer) => writer.sint32(union.branches.indexOf(branch)), this.plan(branch, inner, place)])
       } catch (error) {
         if (!(error instanceof InvalidRecordError)) throw error
-        // Each refusal costs a stack trace.
+        // Charge extra steps, because each thrown error captures a stack trace.
         this.#budget.spend(10)
         if (inner !== value || avroJsonKinds(branch).includes(jsonKindOf(value))) refusal ??= error
       }
@@ -97,7 +97,7 @@ class AvroEncoder {
     return undefined
   }
 
-  /** The branches that a value may be meant for, the most likely first. */
+  /** Returns the union branches that could hold the value, most likely first, each with the unwrapped value. */
   #readings(union: AvroUnion, value: ExactJson, isDefault: boolean): (readonly [AvroType, ExactJson])[] {
     const unwrapped = union.branches.map((branch) => [branch, value] as const)
     if (isDefault) return unwrapped

@@ -1,4 +1,4 @@
-// Avro as a schema format.
+// The `SchemaFormat` implementation for Avro.
 
 import type { SchemaFormat } from '../format.ts'
 import { avroDifferences } from './compatibility.ts'

@@ -1,5 +1,5 @@
-// How Avro values appear in JSON. A union's value stands bare where its kind of JSON value identifies the branch, and is otherwise
-// wrapped as in Avro's JSON encoding: `{"long": 1}`.
+// Maps Avro types to JSON. A union value is written bare if its JSON kind identifies the branch, and is otherwise wrapped as in
+// Avro's JSON encoding: `{"long": 1}`.
 
 import type { JsonKind } from '../records/codec.ts'
 import { bytesLogicalType, integerLogicalType } from './logical-types.ts'
@@ -34,7 +34,7 @@ export function avroJsonKinds(type: AvroType): JsonKind[] {
   }
 }
 
-/** For each kind of JSON value, the only branch that is printed bare as that kind. */
+/** Finds, for each union and JSON kind, the one branch that is printed without a wrapper. Results are cached. */
 export class BareBranches {
   readonly #byUnion = new Map<AvroUnion, ReadonlyMap<JsonKind | undefined, AvroType>>()
 

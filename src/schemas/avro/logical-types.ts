@@ -1,4 +1,5 @@
-// Avro's logical types as text. A logical type that is unknown, or does not fit its underlying type, is ignored, as the specification asks.
+// Converts Avro's logical types to and from text. As the specification requires, a logical type is ignored if it is unknown or does
+// not fit its underlying type.
 
 import { exactInteger } from '../exact-json.ts'
 import {
@@ -11,16 +12,16 @@ import {
 } from './time-text.ts'
 import type { AvroType } from './types.ts'
 
-/** Both directions return undefined for a value that has no counterpart. */
+/** Converts a logical type between its raw value and text. Both methods return undefined for a value that cannot be converted. */
 export interface AvroLogicalType<Raw> {
-  /** For error messages. */
+  /** A description of valid text, for error messages. */
   readonly expected: string
   print(raw: Raw): string | undefined
   parse(text: string): Raw | undefined
 }
 
 const DIGITS: Readonly<Record<string, number>> = { millis: 3, micros: 6, nanos: 9 }
-/** Printing a decimal takes more than linear time. */
+/** The precision is limited because printing a decimal takes superlinear time. */
 const PRECISION_MAX = 1000n
 
 function logicalName(type: AvroType): string {

@@ -35,7 +35,7 @@ export function parseAvro(source: SchemaSource, options: SchemaParseOptions = {}
 
 class AvroParser {
   readonly #text: string
-  /** By full name, including those of the documents parsed before. */
+  /** The named types by full name, including those from previously parsed references. */
   readonly #names: Map<string, AvroNamed>
   readonly #lenient: boolean
   readonly #definedHere = new Set<string>()
@@ -49,7 +49,7 @@ class AvroParser {
 
   document(): AvroType {
     const root = this.#type(parseExactJson(this.#text, { comments: true }), '', 0)
-    // Defaults come last, because a default may be of a record that was incomplete where the default stood.
+    // Validate defaults last, because a default's record type may have been incomplete when the default was parsed.
     const budget = new StepBudget()
     for (const { field, value, offset } of this.#lenient ? [] : this.#defaults) {
       if (isValidAvroDefault(field.type, value, budget)) continue

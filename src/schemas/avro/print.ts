@@ -14,9 +14,9 @@ import {
 } from './types.ts'
 
 export interface AvroPrintOptions {
-  /** Sorts properties and aliases. */
+  /** Whether to sort properties and aliases. */
   readonly normalize?: boolean
-  /** Defines referenced types in place. */
+  /** Whether to inline the definitions of referenced types. */
   readonly resolve?: boolean
 }
 
@@ -27,7 +27,7 @@ export function printAvro(schema: AvroSchema, options: AvroPrintOptions = {}): s
   return printer.type(schema.root, '')
 }
 
-/** One named type, normalized, with the named types inside it given by name. */
+/** Prints one named type in normalized form, referring to nested named types by name only. */
 export function printAvroDefinition(type: AvroNamed): string {
   return new AvroPrinter(true, (other) => other !== type).type(type, '')
 }
@@ -37,7 +37,7 @@ type Member = readonly [key: string, printed: string | undefined]
 const quote = (text: string | undefined): string | undefined => JSON.stringify(text)
 
 class AvroPrinter {
-  /** Full names that a parser of the output knows at this point. */
+  /** The full names that a parser of the output would already have seen at this point. */
   readonly known = new Set<string>()
   readonly #printed = new Set<string>()
   readonly #normalize: boolean
@@ -120,7 +120,10 @@ class AvroPrinter {
   }
 }
 
-/** `needsDot`: a name of the null namespace would otherwise be read as a name of the enclosing one. */
+/**
+ * Returns the shortest form of a name within `enclosing`. With `needsDot`, a null-namespace name gets a leading dot, so that it is
+ * not resolved in the enclosing namespace.
+ */
 function relativeName(name: AvroName, enclosing: string, needsDot: boolean): string {
   if (name.namespace === enclosing) return isAvroPrimitive(name.name) ? name.fullName : name.name
   return name.namespace === '' && needsDot ? `.${name.name}` : name.fullName

@@ -39,7 +39,7 @@ export function printIsoTime(value: bigint, digits: number): string | undefined 
   return `${pad(seconds / 3600n, 2)}:${pad((seconds / 60n) % 60n, 2)}:${pad(seconds % 60n, 2)}.${pad(value % unit, digits)}`
 }
 
-/** Undefined also if the text is more precise than the unit. */
+/** Returns undefined if the text is malformed or more precise than the unit. */
 export function parseIsoTime(text: string, digits: number): bigint | undefined {
   const match = /^([01]\d|2[0-3]):([0-5]\d)(?::([0-5]\d)(?:\.(\d{1,18}))?)?$/.exec(text)
   if (match === null) return undefined
@@ -56,7 +56,7 @@ export function printIsoTimestamp(value: bigint, digits: number, isUtc: boolean)
   return date && `${date}T${printIsoTime(time, digits)}${isUtc ? 'Z' : ''}`
 }
 
-/** An instant needs a zone, and a local timestamp must not have one. */
+/** A UTC timestamp requires a zone, and a local timestamp must not have one. */
 export function parseIsoTimestamp(text: string, digits: number, isUtc: boolean): bigint | undefined {
   const [, date = '', time = '', zone] = /^(.{10})[T ]([\d:.]+)(Z|[+-]\d\d:\d\d)?$/.exec(text) ?? []
   const days = parseIsoDate(date)

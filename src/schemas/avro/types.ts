@@ -67,7 +67,7 @@ export type AvroType = AvroPrimitive | AvroCollection | AvroUnion | AvroNamed
 
 export interface AvroSchema {
   readonly root: AvroType
-  /** The named types that references define. */
+  /** The named types that are defined in referenced schemas. */
   readonly imported: ReadonlySet<AvroNamed>
 }
 
@@ -79,7 +79,7 @@ export function isAvroPrimitive(name: string): name is AvroPrimitiveKind {
   return (AVRO_PRIMITIVES as readonly string[]).includes(name)
 }
 
-/** The name of a type as a union branch. */
+/** The name that identifies a type as a union branch. */
 export function avroTypeName(type: AvroType): string {
   return isAvroNamed(type) ? type.fullName : type.kind
 }

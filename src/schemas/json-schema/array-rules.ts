@@ -9,7 +9,7 @@ interface Items {
   readonly tupleKeyword: string
   readonly tuple: readonly ExactJson[]
   readonly restKeyword: string
-  /** For the items after the tuple. */
+  /** The schema for the items after the tuple. */
   readonly rest: ExactJson
 }
 
@@ -25,7 +25,7 @@ function itemsOf(schema: ExactObject, withUnevaluated: boolean): Items {
 export function arrayDifferences(input: RuleInput): SchemaDifference[] {
   const { reader, writers } = input
   const read = itemsOf(reader, true)
-  // What other schemas evaluate is exempt from `unevaluatedItems`, so it is a known constraint only where there are none.
+  // Items that other schemas evaluate are exempt from `unevaluatedItems`, so it is a reliable constraint only for a single writer schema.
   const written = writers.map((writer) => itemsOf(writer, writers.length === 1))
   const length = written.reduce((max, { tuple }) => Math.max(max, tuple.length), read.tuple.length)
   const positions = Array.from({ length }, (_, i) => {
@@ -70,7 +70,7 @@ export function arrayDifferences(input: RuleInput): SchemaDifference[] {
   ]
 }
 
-/** The counts are compared only for the same `contains`. */
+/** `minContains` and `maxContains` are compared only if the `contains` schemas are the same. */
 function containsDifferences(input: RuleInput): SchemaDifference[] {
   const { reader } = input
   const changed = unchangedKeywords(input, ['contains'])
@@ -83,7 +83,10 @@ function containsDifferences(input: RuleInput): SchemaDifference[] {
   return boundDifferences({ ...input, reader: withDefault(reader), writers }, 'Contains')
 }
 
-/** Validators ignore `additionalItems` without `items`. Confluent's registry compares it all the same, so a change fails in both. */
+/**
+ * Validators ignore `additionalItems` without `items`, but Confluent's registry still compares it. Do the same, so that both reject a
+ * change.
+ */
 function additionalItemsWithoutTuple(input: RuleInput): SchemaDifference[] {
   const { reader, writers } = input
   if ([reader, ...writers].some((one) => one.has('items') || one.has('prefixItems'))) return []

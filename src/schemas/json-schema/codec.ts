@@ -37,7 +37,7 @@ export function jsonSchemaCodec(source: SchemaSource): RecordCodec {
   }
 }
 
-/** The schemas, and all that they lead to without descending into the value. */
+/** Returns the schemas plus all that apply to the same value through `$ref`, `allOf`, `anyOf` and `oneOf`. */
 function alternativesOf({ refs }: JsonSchemaGraph, schemas: readonly ExactJson[]): ExactObject[] {
   const all = new Set(schemas)
   for (const schema of all) {
@@ -49,7 +49,7 @@ function alternativesOf({ refs }: JsonSchemaGraph, schemas: readonly ExactJson[]
 }
 
 function compile({ text, references }: SchemaSource, root: ExactJson): ValidateFunction {
-  // `$async` would make Ajv's verdict a promise.
+  // Strip `$async`, which would make Ajv return a promise.
   const plain = (json: string): AnySchema =>
     JSON.parse(json, (key, value: unknown) => (key === '$async' && value === true ? undefined : value)) as AnySchema
   const id = root instanceof ExactObject ? (root.get('$id') ?? root.get('id')) : undefined
@@ -70,7 +70,8 @@ function passes(validate: ValidateFunction, text: string): boolean {
   try {
     return validate(JSON.parse(text))
   } catch (error) {
-    // A schema that refers to itself in place overflows the stack, and Ajv's comparison of objects calls a member named valueOf.
+    // A directly self-referential schema overflows the stack (RangeError), and Ajv's object comparison calls any member named valueOf
+    // (TypeError).
     if (!(error instanceof RangeError || error instanceof TypeError)) throw error
     throw new InvalidRecordError(`the record cannot be validated: ${error.message}`)
   }

@@ -1,6 +1,6 @@
-// Whether a reader's JSON Schema accepts every value that a writer's accepts. The writer's schema is split into cases of one JSON type
-// without alternatives, and each of the reader's constraints must follow from the constraints of each case. What cannot be shown to
-// follow is refused. As in Confluent's registry, `oneOf` counts as `anyOf`.
+// Checks whether a reader's JSON Schema accepts every value that a writer's accepts. The writer's schema is split into cases, each
+// with one JSON type and no alternatives, and each case must imply all of the reader's constraints. If an implication cannot be
+// proved, the schemas count as incompatible. As in Confluent's registry, `oneOf` is treated as `anyOf`.
 
 import { RE2JS, RE2JSException } from 're2js'
 import { getOrInsert } from '../../base/get-or-insert.ts'
@@ -30,7 +30,7 @@ const CHOICES = ['anyOf', 'oneOf']
 interface WriterCase {
   readonly schemas: readonly ExactObject[]
   readonly type: JsonType
-  /** All of them, printed, if they are enumerated. */
+  /** The allowed values as JSON text, or undefined if they are not enumerated. */
   readonly values: readonly string[] | undefined
 }
 
@@ -88,12 +88,15 @@ class Inclusion {
     return [...found.values()]
   }
 
-  /** The reader's conjuncts that are not also the writer's. Undefined if the reader accepts nothing. */
+  /** Returns the reader's conjuncts that the writer does not also have, or undefined if the reader accepts nothing. */
   #changedParts(reader: ExactJson, writers: readonly ExactObject[]): ExactObject[] | undefined {
     return this.#conjuncts([reader])?.filter((part) => !writers.some((writer) => this.#equivalence.same(part, writer)))
   }
 
-  /** `chosen` holds the `anyOf` and `oneOf` arrays from which `schemas` already includes a branch. */
+  /**
+   * Splits the writer's schemas into cases. `chosen` holds the `anyOf` and `oneOf` arrays from which `schemas` already includes a
+   * branch.
+   */
   #cases(schemas: readonly ExactObject[], chosen: ReadonlySet<ExactJson>): WriterCase[] {
     const choice = CHOICES.flatMap((keyword) => valuesAt(schemas, keyword)).find(
       (each) => Array.isArray(each) && !chosen.has(each),
@@ -180,7 +183,7 @@ class Inclusion {
     )
   }
 
-  /** The reader may exclude only what the writer excludes, so the roles are reversed. */
+  /** Compares `not`. The reader may exclude only what the writer excludes, so their roles are reversed. */
   #negation(reader: ExactObject, writer: WriterCase): SchemaDifference[] {
     const excluded = reader.get('not')
     if (excluded === undefined) return []
@@ -213,7 +216,7 @@ class Inclusion {
     })
   }
 
-  /** By printed value. */
+  /** Returns the values that `enum` and `const` allow, keyed by their JSON text. Undefined if the schema has neither. */
   #enumOf(schema: ExactObject): ReadonlyMap<string, ExactJson> | undefined {
     if (!schema.has('const') && !schema.has('enum')) return undefined
     const known = this.#enums.get(schema)
@@ -229,7 +232,7 @@ class Inclusion {
     return values
   }
 
-  /** Gives a `$ref` the identity of its target, so that a recursive schema is compared once. */
+  /** Replaces a `$ref` with its target, so that a recursive schema is compared only once. */
   #dereferenced(schema: ExactJson): ExactJson {
     const ref = schema instanceof ExactObject ? this.#refs.get(schema) : undefined
     return ref?.ignoresSiblings && ref.targets.length === 1 ? (ref.targets[0] ?? schema) : schema

@@ -1,4 +1,4 @@
-// Which draft a schema follows, and Ajv for each draft.
+// Detects the draft of a JSON Schema, and creates the Ajv validator for it.
 
 import { createRequire } from 'node:module'
 import { Ajv, type AnySchemaObject, type Options } from 'ajv'
@@ -32,7 +32,10 @@ export function metaSchemaUri(draft: JsonSchemaDraft): string {
   return META_SCHEMAS[draft]
 }
 
-/** Without `loadSchema`, Ajv cannot fetch anything. Formats are annotations. */
+/**
+ * Creates a validator that never fetches anything, because it has no `loadSchema`. `format` is treated as an annotation and not
+ * validated.
+ */
 export function createAjv(draft: JsonSchemaDraft): Ajv {
   const options: Options = {
     strict: false,

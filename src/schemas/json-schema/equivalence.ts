@@ -19,7 +19,7 @@ export class SchemaEquivalence {
     this.#budget = budget
   }
 
-  /** Also for arrays of schemas, and for absent ones. */
+  /** Whether two schemas are equivalent. It also accepts arrays of schemas and undefined. */
   same(first: ExactJson | undefined, second: ExactJson | undefined): boolean {
     const assumed: PairTable<boolean> = new Map()
     const pairs: Pair[] = [[first, second]]
@@ -33,7 +33,7 @@ export class SchemaEquivalence {
     return true
   }
 
-  /** Compares one level, and adds what lies below it to `pairs`. */
+  /** Compares one level of two schemas, and queues their children in `pairs`. */
   #shallow(a: Pair[0], b: Pair[1], pairs: Pair[], assumed: PairTable<boolean>): boolean {
     if (Array.isArray(a) && Array.isArray(b)) {
       if (a.length === b.length) for (const [i, item] of a.entries()) pairs.push([item, b[i]])

@@ -1,4 +1,4 @@
-// JSON Schema as a schema format.
+// The `SchemaFormat` implementation for JSON Schema.
 
 import { printExactJson } from '../exact-json.ts'
 import type { SchemaFormat } from '../format.ts'

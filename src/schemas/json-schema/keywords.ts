@@ -5,15 +5,15 @@ import { type ExactJson, ExactObject } from '../exact-json.ts'
 
 const words = (text: string): readonly string[] => text.trim().split(/\s+/)
 
-/** The value is a schema or an array of schemas. */
+/** The keywords whose value is a schema or an array of schemas. */
 export const SUBSCHEMA_KEYWORDS = words(`
   allOf anyOf oneOf not if then else items prefixItems additionalItems unevaluatedItems contains
   additionalProperties unevaluatedProperties propertyNames`)
 
-/** The value is an object of schemas. */
+/** The keywords whose value is an object of schemas. */
 export const SCHEMA_MAP_KEYWORDS = words('properties patternProperties dependencies dependentSchemas')
 
-/** The value is data that affects compatibility. */
+/** The keywords whose value is plain data that affects compatibility. */
 export const ASSERTION_KEYWORDS = words(`
   type enum const multipleOf maximum exclusiveMaximum minimum exclusiveMinimum maxLength minLength pattern
   maxItems minItems uniqueItems maxContains minContains maxProperties minProperties required dependentRequired`)

@@ -25,11 +25,11 @@ interface Place {
   readonly base: string
   readonly draft: JsonSchemaDraft
   readonly text: string
-  /** Undefined in the schema itself. */
+  /** The name of the referenced schema that contains this place. Undefined in the root schema. */
   readonly reference: string | undefined
 }
 
-/** With `lenient`, a `$ref` that leads nowhere accepts everything. */
+/** With `lenient`, an unresolvable `$ref` accepts every value instead of throwing. */
 export function loadJsonSchema(source: SchemaSource, lenient: boolean): JsonSchemaGraph {
   const resolver = new RefResolver()
   const root = parseDocument(source.text)
@@ -47,7 +47,7 @@ function parseDocument(text: string): ExactJson {
   throw new InvalidSchemaError('a JSON Schema must be an object or a boolean', { text, offset: 0 })
 }
 
-/** Without the fragment. */
+/** Resolves `uri` against `base`, dropping the fragment. */
 function resolveUri(uri: string, base: string): string {
   const [path = ''] = uri.split('#', 1)
   const resolved = path === '' ? base : (URL.parse(path, base)?.href ?? path)
@@ -126,7 +126,7 @@ class RefResolver {
   }
 }
 
-/** The schemas that all apply where `schemas` do, through `$ref` and `allOf`. Undefined if one of them is `false`. */
+/** Flattens `$ref` and `allOf` into the list of schemas that a value must all satisfy. Returns undefined if one of them is `false`. */
 export function conjunctsOf(
   schemas: readonly ExactJson[],
   refOf: (schema: ExactObject) => ResolvedRef | undefined,

@@ -24,7 +24,10 @@ export function objectDifferences(input: RuleInput): SchemaDifference[] {
 const namesIn = (schemas: readonly ExactObject[], keyword: string): Set<string> =>
   new Set(schemas.flatMap((schema) => [...mapAt(schema, keyword).keys()]))
 
-/** The subschemas of `schema` for one property. Where a pattern cannot be run, `assume` says whether to include what may apply. */
+/**
+ * Returns the subschemas of `schema` that apply to one property. If a pattern cannot be evaluated, `assume` decides whether to
+ * include those that might apply.
+ */
 function schemasFor(input: RuleInput, schema: ExactObject, name: string, assume: boolean): ExactJson[] {
   const declared = mapAt(schema, 'properties').get(name)
   const found = declared === undefined ? [] : [declared]
@@ -76,7 +79,10 @@ function declaredProperties(input: RuleInput): SchemaDifference[] {
   })
 }
 
-/** Patterns correspond by their text; different patterns are assumed to overlap. */
+/**
+ * Compares `patternProperties` and `additionalProperties`. Patterns are matched by their text, and different patterns are assumed to
+ * overlap.
+ */
 function undeclaredProperties(input: RuleInput): SchemaDifference[] {
   const { reader, writers } = input
   const restKeyword = reader.has('additionalProperties') ? 'additionalProperties' : 'unevaluatedProperties'
@@ -134,7 +140,8 @@ function dependencies(input: RuleInput): SchemaDifference[] {
         .filter((each) => each !== undefined)
       if (!Array.isArray(dependency)) {
         const schemas = theirs.filter((each) => !Array.isArray(each))
-        // A dependency applies to an object. One of another type is compared as it stands, as in Confluent's registry.
+        // A dependency applies only to objects. If the writer's declares another type, it is compared unchanged, as in Confluent's
+        // registry.
         const isOfOtherType = valuesAt(input.conjuncts(schemas), 'type').some(
           (type) => ![type].flat().includes('object'),
         )

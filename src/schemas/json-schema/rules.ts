@@ -1,4 +1,4 @@
-// What the rules for each JSON type have in common, and the rules for strings and numbers.
+// Helpers shared by the compatibility rules of all JSON types, and the rules for strings and numbers.
 
 import type { StepBudget } from '../errors.ts'
 import { type ExactJson, ExactNumber, type ExactObject } from '../exact-json.ts'
@@ -10,11 +10,11 @@ export interface RuleInput {
   readonly writers: readonly ExactObject[]
   readonly isLenient: boolean
   readonly budget: StepBudget
-  /** Why `reader` does not accept every value that satisfies all `writers`. `path` prefixes the results. */
+  /** Returns the reasons why `reader` rejects some value that satisfies all `writers`. `path` is prepended to their paths. */
   compare(path: string, reader: ExactJson, writers: readonly ExactJson[]): SchemaDifference[]
   conjuncts(schemas: readonly ExactJson[]): readonly ExactObject[]
   same(a: ExactJson | undefined, b: ExactJson | undefined): boolean
-  /** Undefined if the pattern needs backtracking. */
+  /** Whether `text` matches the pattern. Undefined if the pattern cannot be evaluated without backtracking. */
   matches(pattern: string, text: string): boolean | undefined
 }
 
@@ -48,7 +48,10 @@ function boundsOf(schema: ExactObject, keyword: string): Bound[] {
 
 const numeric = ({ text }: ExactNumber): number | bigint => (/^-?\d{1,40}$/.test(text) ? BigInt(text) : Number(text))
 
-/** For `minLength` and `maxLength`, `suffix` is `Length`; for `minimum` and `maximum` it is `imum`. */
+/**
+ * Compares a pair of min and max keywords. `suffix` is `Length` for `minLength` and `maxLength`, `imum` for `minimum` and `maximum`,
+ * and so on.
+ */
 export function boundDifferences({ reader, writers }: RuleInput, suffix: string): SchemaDifference[] {
   return (['min', 'max'] as const).flatMap((side) => {
     const written = writers.flatMap((writer) => boundsOf(writer, side + suffix))
@@ -71,7 +74,7 @@ export function boundDifferences({ reader, writers }: RuleInput, suffix: string)
   })
 }
 
-/** For keywords whose inclusion cannot be decided: one of the writer's schemas must have the reader's values for all of them. */
+/** Checks keywords for which inclusion is undecidable, by requiring one of the writer's schemas to have the same values as the reader. */
 export function unchangedKeywords(input: RuleInput, keywords: readonly [string, ...string[]]): SchemaDifference[] {
   const { reader, writers } = input
   const [keyword] = keywords

@@ -21,14 +21,14 @@ const WELL_KNOWN = [
   pb.file_google_protobuf_wrappers,
 ]
 
-/** Fields numbered from 1. */
+/** Builds the text of a message whose fields are numbered from 1. */
 const message = (name: string, fields: string, more = ''): string =>
   `message ${name} { ${fields
     .split(/,\s+/)
     .map((field, i) => `${field} = ${i + 1};`)
     .join(' ')} ${more} }`
 
-/** Values numbered from 0. */
+/** Builds the text of an enum whose values are numbered from 0. */
 const enumeration = (name: string, values: string): string =>
   `enum ${name} { ${values
     .split(/\s+/)
@@ -105,7 +105,7 @@ const TEXTS: ReadonlyMap<string, string> = new Map([
   ['confluent/types/decimal.proto', 'import public "confluent/type/decimal.proto";'],
 ])
 
-/** A linked descriptor, which is shared and must not be changed, or text. */
+/** Returns a built-in import as `.proto` text or as a linked descriptor, which is shared and must not be modified. */
 export function builtInProtoFile(path: string): pb.FileDescriptorProto | string | undefined {
   const text = TEXTS.get(path)
   if (text !== undefined) return `syntax = "proto3"; ${text}`

@@ -1,5 +1,5 @@
-// Protobuf records, in Protobuf's canonical JSON mapping with the schema's own field names. A payload begins with the path of indexes
-// that leads to its message: a count and then the indexes, all zigzag varints. A count of 0 stands for the first message.
+// Converts Protobuf records to and from the canonical JSON mapping, with the schema's own field names. A payload begins with the
+// message indexes that identify its type: a count and then the indexes, all zigzag varints. A count of 0 means the first message.
 
 import {
   type DescField,
@@ -59,8 +59,8 @@ const readMessage = (type: DescMessage, body: Uint8Array): Message =>
   fromBinary(type, body, { recursionLimit: RECORD_DEPTH_MAX })
 
 /**
- * Some producers count as protoc does although the stored text has no placeholders. Their count applies if only it fits the body.
- * If the body does not decide, the result has a warning.
+ * Resolves a record's message indexes to a type. Some producers number messages like protoc even if the stored text has no
+ * placeholders. Their numbering is used if only its type fits the body. If the body is ambiguous, the result has a warning.
  */
 function messageOfRecord(
   schema: ProtoSchema,
@@ -92,7 +92,10 @@ function declaresAllFields(type: DescMessage, body: Uint8Array): boolean {
 
 type Counting = (siblings: readonly DescriptorProto[]) => readonly DescriptorProto[]
 
-/** Indexes that name no record type in the stored text were counted as protoc does, or without the map entries. */
+/**
+ * Resolves message indexes by the stored text. If that finds no record type, retries without map entries and then with protoc's
+ * numbering.
+ */
 function messageAt(schema: ProtoSchema, indexes: readonly number[]): DescMessage | undefined {
   const asStored: Counting = (siblings) => indexedMessages(schema.file, siblings)
   return (
@@ -131,7 +134,7 @@ function indexesOf(file: ProtoFile, { parent, proto, typeName }: DescMessage): n
   return parent === undefined ? [index] : [...indexesOf(file, parent), index]
 }
 
-/** `name` may leave out the package. */
+/** Looks up a message by `name`, which may omit the package. Defaults to the first message. */
 function messageNamed(schema: ProtoSchema, name: string | undefined): DescMessage {
   const { file, registry } = schema
   const candidates =
@@ -148,7 +151,7 @@ function messageNamed(schema: ProtoSchema, name: string | undefined): DescMessag
   )
 }
 
-/** An empty CSV cell is null, which leaves a field unset. */
+/** Returns the JSON kinds that a field accepts. Null is always included, because an empty CSV cell is null and leaves the field unset. */
 function kindsOf(field: DescField): JsonKind[] {
   if (field.fieldKind === 'list') return ['null', 'array']
   if (field.fieldKind === 'map') return ['null', 'object']

@@ -1,5 +1,5 @@
-// Whether a reader's Protobuf schema can read a writer's records. Messages correspond by name and fields by number. The rule names are
-// those that Confluent's registry reports.
+// Checks whether a reader's Protobuf schema can read a writer's records. Messages are matched by name and fields by number. The rule
+// names are those that Confluent's registry reports.
 
 import type { DescField } from '@bufbuild/protobuf'
 import {
@@ -15,7 +15,7 @@ import { declaredOneof, packageScopeName, protoScopes } from './file.ts'
 import type { ProtoSchema } from './load.ts'
 import { placeholdersOf } from './message-indexes.ts'
 
-/** Types of one group read each other's bytes. Each other type is alone in its group. */
+/** Groups of wire-compatible scalar types. A type that is not listed is compatible only with itself. */
 const WIRE_GROUPS: readonly (readonly FieldType[])[] = [
   [FieldType.INT32, FieldType.INT64, FieldType.UINT32, FieldType.UINT64, FieldType.BOOL, FieldType.ENUM],
   [FieldType.SINT32, FieldType.SINT64],
@@ -35,7 +35,7 @@ class Comparison {
   readonly #writer: ProtoSchema
   readonly #budget = new StepBudget()
   readonly #differences: SchemaDifference[] = []
-  /** The reader's and the writer's full names of the messages to compare: the writer's own, and imported ones that fields lead to. */
+  /** The pairs of reader and writer message names to compare: the writer's own messages, and imported ones that its fields use. */
   readonly #pairs = new Map<string, readonly [read: string, written: string]>()
   /** The fields of both schemas with their edition features resolved. */
   readonly #resolved = new Map<Field, DescField>()
@@ -91,7 +91,7 @@ class Comparison {
       }
       if (other !== undefined) this.#field(at, field, other)
     }
-    // A oneof remains if the reader has its name or one of its fields. Removing it whole is compatible.
+    // A oneof still exists if the reader has its name or one of its fields. Removing a whole oneof is compatible.
     const remaining = new Set([
       ...reader.field.map((field) => oneofName(reader, field)),
       ...writer.field.filter(({ number }) => read.has(number)).map((one) => oneofName(writer, one)),
@@ -146,7 +146,7 @@ class Comparison {
       const [read, written] = [messageNamed(this.#reader, reader.typeName), messageNamed(this.#writer, writer.typeName)]
       if (isMessage(reader) !== isMessage(writer) || this.#isDelimited(reader) !== this.#isDelimited(writer))
         mismatch('FIELD_KIND_CHANGED')
-      // An entry's name follows its field's name, which may change.
+      // Compare map entries by structure, because an entry's name derives from its field's name, which may change.
       else if (read?.options?.mapEntry && written?.options?.mapEntry) {
         this.#budget.descend(() => this.#message(path, read, written))
       } else if (
@@ -183,7 +183,7 @@ function messageNamed(schema: ProtoSchema, fullName: string): DescriptorProto | 
   return symbol?.kind === 'message' ? symbol.message : undefined
 }
 
-/** A message type that moves to another package is compared with its namesake there. */
+/** Returns a field's type name without the package, so that a message that moved to another package is still matched. */
 function nameInPackage(schema: ProtoSchema, { typeName }: Field): string {
   const file = schema.symbols.get(typeName)?.file.proto
   return typeName.slice(file === undefined ? 0 : packageScopeName(file).length)

@@ -1,4 +1,4 @@
-// One `.proto` file: its descriptor, and what the descriptor cannot hold. The side tables are keyed by the descriptor's own objects.
+// One `.proto` file: its descriptor, plus side tables for what a descriptor cannot hold. The tables are keyed by descriptor objects.
 
 import {
   type DescriptorProto,
@@ -26,14 +26,14 @@ export class ProtoFile {
   readonly proto: FileDescriptorProto
   /** Undefined if the file came as a descriptor. */
   readonly text: string | undefined
-  /** Includes the pseudo-options `default` and `json_name`. */
+  /** The options of each element as written, including the pseudo-options `default` and `json_name`. */
   readonly options = new Map<object, ProtoOption[]>()
   readonly offsets = new Map<object | string, number>()
   /** Type names as they were written. Linking replaces those in the descriptor with full names. */
   readonly writtenNames = new Map<object, Partial<Record<TypeNameKey, string>>>()
   /** The messages that the text declares through a map or a group. */
   readonly implicitMessages = new Set<DescriptorProto>()
-  /** The messages that the file's fields, extensions and methods name. */
+  /** The messages that the file's fields, extensions and methods refer to. */
   readonly usedMessages = new Set<DescriptorProto>()
 
   constructor(proto: FileDescriptorProto, text?: string) {
@@ -41,7 +41,7 @@ export class ProtoFile {
     this.text = text
   }
 
-  /** `at` is an offset, an element of the descriptor, or the path of an import. */
+  /** Throws InvalidSchemaError located at `at`, which is a text offset, a descriptor element or an import path. */
   fail(reason: string, at: object | string | number): never {
     const { text } = this
     const offset = typeof at === 'number' ? at : this.offsets.get(at)
@@ -52,7 +52,7 @@ export class ProtoFile {
 
 /** A file or a message, as the place where types and extensions are declared. */
 export interface ProtoScope {
-  /** With a leading dot; empty for a file without a package. */
+  /** The scope's full name with a leading dot. Empty for a file without a package. */
   readonly name: string
   readonly message: DescriptorProto | undefined
   readonly messages: readonly DescriptorProto[]

@@ -1,4 +1,4 @@
-// Protobuf as a schema format.
+// The `SchemaFormat` implementation for Protobuf.
 
 import { toBinary } from '@bufbuild/protobuf'
 import { type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'

@@ -50,8 +50,9 @@ const isField = (element: object): element is pb.FieldDescriptorProto =>
 export const isCustomOption = ({ path }: ProtoOption): boolean => path.some((part) => part.startsWith('('))
 
 /**
- * Stores a linked file's options in its descriptor: the standard ones without `registry`, the custom ones with it, because the registry
- * depends on the standard ones. An option that nothing defines stays in the text only, as in Confluent's registry.
+ * Stores a linked file's options in its descriptor. Call it without `registry` for the standard options, then with it for the custom
+ * ones, because building the registry needs the standard ones. An undefined option stays only in the text, as in Confluent's
+ * registry.
  */
 export function interpretOptions(
   file: ProtoFile,
@@ -78,10 +79,10 @@ export function interpretOptions(
       }
     }
     if (parts.length === 0) continue
-    // Concatenated messages merge.
+    // Decoding concatenated Protobuf messages merges them.
     if (element.options !== undefined) parts.unshift(toBinary(schema, element.options))
     const merged = fromBinary(schema, Buffer.concat(parts))
-    // Extensions stay separate records until they are parsed, and equal schemas should have equal descriptors.
+    // Round-trip through text to merge extensions, which stay separate records until parsed, so that equal schemas have equal descriptors.
     element.options = registry ? fromText(schema, toText(schema, merged, { registry }), { registry }) : merged
   }
 }
@@ -139,7 +140,7 @@ function defaultValueText(
   throw new Error(`${quoteExcerpt(text)} is not a value of the field's type (${type})`)
 }
 
-/** The reverse, for a file that came as a descriptor. */
+/** The inverse of `interpretOptions`: recovers the written options of a file that was given as a descriptor. */
 export function recoverOptions(file: ProtoFile, registry: Registry): void {
   for (const { element, schema } of optionSites(file.proto)) {
     const text = element.options === undefined ? '' : toText(schema, element.options, { registry })

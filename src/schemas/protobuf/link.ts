@@ -55,7 +55,7 @@ export class ProtoSymbols {
     }
   }
 
-  /** The full name that `name` has when it is written in `scope`. The innermost scope that declares its first part decides. */
+  /** Resolves `name`, as written in `scope`, to a full name. The innermost scope that declares its first component wins. */
   resolve(name: string, scope: string, kinds: readonly ProtoSymbol['kind'][]): string | undefined {
     const isWanted = (fullName: string): boolean => kinds.includes(this.#symbols.get(fullName)?.kind ?? 'member')
     if (name.startsWith('.')) return isWanted(name) ? name : undefined

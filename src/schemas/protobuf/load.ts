@@ -30,7 +30,7 @@ export function loadProtobuf(source: SchemaSource, options: SchemaParseOptions =
 class ProtoLoader {
   readonly symbols = new ProtoSymbols()
   readonly #references: ReadonlyMap<string, string>
-  /** In dependency order. */
+  /** The loaded files by name, in dependency order. */
   readonly #files = new Map<string, ProtoFile>()
   readonly #loading = new Set<string>()
   /** Confluent's registry stores schemas with an import that no reference provides, if they use none of its types. */
@@ -78,7 +78,7 @@ class ProtoLoader {
     if (loaded !== undefined) return loaded
     if (this.#loading.has(path)) importer.fail(`${quoteExcerpt(path)} imports itself`, path)
     let content = this.#references.get(path) ?? builtInProtoFile(path)
-    // A referenced schema is stored already, so it is not refused for its imports either.
+    // A referenced schema is already stored, so its missing imports are tolerated too.
     if (this.#allowsMissingImports || importer.proto.name !== ROOT_NAME) {
       content ??= create(FileDescriptorProtoSchema, { name: path })
     }

@@ -1,7 +1,7 @@
-// A record names its message by its index among its siblings. As in Confluent's registry, only messages that the stored text declares
-// with `message` count: the implicit message of a map or a group comes after them. Generated code counts implicit messages where
-// protoc put them, and registers a descriptor or text that spells them out. Such a schema is stored with an empty placeholder message
-// at that index, because protoc and Go's parsers refuse text that spells out a map entry (decision 0059).
+// A record identifies its message by its index among its siblings. As in Confluent's registry, only messages declared with `message`
+// in the stored text are counted; the implicit message of a map or group comes after them. Generated code instead counts implicit
+// messages where protoc put them, and registers a descriptor or text that declares them explicitly. Such a schema is stored with an
+// empty placeholder message at that index, because protoc and Go's parsers reject an explicit map entry (decision 0059).
 
 import { create } from '@bufbuild/protobuf'
 import { type DescriptorProto, DescriptorProtoSchema, type FileDescriptorProto } from '@bufbuild/protobuf/wkt'
@@ -17,7 +17,7 @@ export function placeholderFor(message: DescriptorProto, siblings: Messages): De
   return create(DescriptorProtoSchema, { name })
 }
 
-/** Each placeholder among the siblings, with the implicit message whose index it holds. */
+/** Maps each placeholder among the siblings to the implicit message whose index it reserves. */
 export function placeholdersOf(file: ProtoFile, siblings: Messages): Map<DescriptorProto, DescriptorProto> {
   const implicit = new Map(siblings.filter((one) => file.implicitMessages.has(one)).map((one) => [one.name, one]))
   const placeholders = new Map<DescriptorProto, DescriptorProto>()
@@ -32,7 +32,7 @@ export function placeholdersOf(file: ProtoFile, siblings: Messages): Map<Descrip
   return placeholders
 }
 
-/** The siblings that a record can name, by index. */
+/** Returns the sibling messages in message-index order, with placeholders resolved. */
 export function indexedMessages(file: ProtoFile, siblings: Messages): DescriptorProto[] {
   const placeholders = placeholdersOf(file, siblings)
   return siblings.filter((one) => !file.implicitMessages.has(one)).map((one) => placeholders.get(one) ?? one)

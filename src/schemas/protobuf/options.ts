@@ -10,13 +10,13 @@ export type ProtoOptionValue =
   | { readonly kind: 'message'; readonly entries: readonly [string, ProtoOptionValue][] }
 
 export interface ProtoOption {
-  /** `(a.b).c` is `['(a.b)', 'c']`. */
+  /** The components of the option's name. For example, `(a.b).c` is `['(a.b)', 'c']`. */
   readonly path: readonly string[]
   readonly value: ProtoOptionValue
   readonly offset: number
 }
 
-/** `name = value` */
+/** Parses an option of the form `name = value`. */
 export function parseProtoOption(tokens: ProtoTokens): ProtoOption {
   const { offset } = tokens
   const path: string[] = []

@@ -20,7 +20,7 @@ const EDITIONS: ReadonlyMap<string, pb.Edition> = new Map([
   ['2024', pb.Edition.EDITION_2024],
 ])
 
-/** Where declarations go: the lists of a file or of a message. */
+/** The lists of a file or message to which parsed declarations are added. */
 interface Container {
   readonly messages: pb.DescriptorProto[]
   readonly enums: pb.EnumDescriptorProto[]
@@ -101,7 +101,7 @@ class ProtoParser {
     tokens.expect(';')
   }
 
-  /** A message, an enum or an `extend` block, if one is next. */
+  /** Parses a message, an enum or an `extend` block. Returns false if none is next. */
   #declaration(container: Container): boolean {
     const tokens = this.#tokens
     const hasVisibility =
@@ -260,7 +260,7 @@ class ProtoParser {
     return ranges
   }
 
-  /** Both ends are inclusive. */
+  /** Parses a list of number ranges. Both ends of each are inclusive. */
   #ranges(min: number, max: number): [number, number][] {
     const tokens = this.#tokens
     const ranges: [number, number][] = []

@@ -22,8 +22,9 @@ const FieldType = pb.FieldDescriptorProto_Type
 type Field = pb.FieldDescriptorProto
 
 /**
- * `normalized` sorts whatever has no significant order, and writes full type names. It adds no placeholders, because a Java serializer
- * that asks for it does not count map entries. `comparable` also leaves out where maps and groups stand among the messages.
+ * The style of printed `.proto` text. `normalized` sorts everything whose order is insignificant and writes full type names. It adds
+ * no placeholders, because a Java serializer that requests it does not count map entries. `comparable` also ignores the positions of
+ * maps and groups among the messages.
  */
 export type ProtoLayout = 'stored' | 'normalized' | 'comparable'
 
@@ -35,7 +36,7 @@ export function printProtoFile(file: ProtoFile, layout: ProtoLayout): string {
 class Siblings {
   readonly scope: string
   readonly #owned = new Map<Field, pb.DescriptorProto>()
-  /** Messages that are yet to be printed, last first, with their indexes. */
+  /** The messages still to be printed, with their indexes, in reverse order. */
   readonly #pending: [number, pb.DescriptorProto][]
   #declared = 0
 
@@ -88,7 +89,7 @@ class Siblings {
     return due
   }
 
-  /** The messages whose index is next, or all that remain. */
+  /** Takes the pending messages whose indexes come next, or all of them if `all` is true. */
   take(all: boolean): pb.DescriptorProto[] {
     const due: pb.DescriptorProto[] = []
     for (let next = this.#pending.at(-1); next !== undefined; next = this.#pending.at(-1)) {
@@ -148,7 +149,7 @@ class ProtoPrinter {
     return new Siblings(scope, messages, fields, { file: this.#file, layout: this.#layout })
   }
 
-  /** Messages and enums, then extensions. */
+  /** Prints messages and enums, then extensions. */
   #declarations(siblings: Siblings, { enumType, extension }: pb.DescriptorProto | pb.FileDescriptorProto): string[][] {
     const types = [
       ...this.#messages(siblings, siblings.take(false)),

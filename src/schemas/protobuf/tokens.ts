@@ -1,4 +1,4 @@
-// The tokens of `.proto` text, and its string literals in both directions.
+// Tokenizes `.proto` text, and parses and prints its string literals.
 
 import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
 import { SCHEMA_LIMITS } from '../limits.ts'
@@ -80,7 +80,7 @@ export class ProtoTokens {
     return Number(value)
   }
 
-  /** Adjacent literals are concatenated. */
+  /** Parses a string literal to bytes, concatenating adjacent literals. */
   bytes(): Buffer {
     if (!this.atString) this.expected('a string')
     const parts: Buffer[] = []
@@ -93,7 +93,7 @@ export class ProtoTokens {
     return Buffer.concat(parts)
   }
 
-  /** Calls `item` until the closing token. */
+  /** Parses a delimited block, calling `item` until the closing token. */
   block(open: string, close: string, item: () => void): void {
     if (++this.#depth > SCHEMA_LIMITS.depthMax) {
       this.fail(`nested more than ${SCHEMA_LIMITS.depthMax} levels deep`)

@@ -1,4 +1,4 @@
-// The rules that a linked file must obey beyond its grammar. Clients' Protobuf runtimes refuse descriptors that break them.
+// Validates a linked file against the rules beyond its grammar. Clients' Protobuf runtimes reject descriptors that break them.
 
 import {
   type DescriptorProto,
@@ -14,7 +14,7 @@ const NOT_MAP_KEYS = [FieldType.FLOAT, FieldType.DOUBLE, FieldType.BYTES, FieldT
 
 type Range = { readonly start: number; readonly end: number }
 
-/** `lenient` skips the rules without which records can still be decoded. */
+/** With `lenient`, only the rules that are needed to decode records are checked. */
 export function validateProtoFile(file: ProtoFile, symbols: ProtoSymbols, lenient: boolean): void {
   const budget = new StepBudget()
   const within = (number: number, ranges: readonly Range[]): boolean => {

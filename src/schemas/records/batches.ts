@@ -11,7 +11,7 @@ export type RecordInput = string | ReadonlyMap<string, string>
 
 const CACHED_CODECS_MAX = 32
 const CACHED_CHARACTERS_MAX = 2 * 1024 * 1024
-/** A few bytes can stand for much JSON, since field names and defaults come from the schema. */
+/** Limits one record's JSON. A few bytes can expand to a lot of JSON, because field names and defaults come from the schema. */
 const RECORD_CHARACTERS_MAX = 16 * 1024 * 1024
 const JOB_CHARACTERS_MAX = 4 * 1024 * 1024
 
@@ -47,7 +47,7 @@ export class RecordBatches {
       typeof input === 'string'
         ? parseRecordJson(input)
         : objectOfCells(input, (name) => codec.fieldKinds(name, message))
-    // The copy keeps a pooled buffer from being cloned whole.
+    // Copy the result, because posting a view of a pooled buffer would clone the whole pool.
     return inputs.map((input) => attempt(() => new Uint8Array(codec.encode(valueOf(input), message))))
   }
 

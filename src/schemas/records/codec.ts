@@ -1,22 +1,22 @@
-// What each format's record codec implements, and what the codecs share.
+// The interface that each format's record codec implements, and the helpers that the codecs share.
 
 import { type ExactJson, ExactNumber, ExactObject, isJsonNumberText, parseExactJson } from '../exact-json.ts'
 import { InvalidSchemaError } from '../errors.ts'
 
 export interface DecodedRecord {
-  /** On one line. Read it with a parser that keeps large integers, such as `parseExactJson`. */
+  /** The record as single-line JSON. Read it with a parser that keeps large integers, such as `parseExactJson`. */
   readonly json: string
   /** For Protobuf, the full name of the record's message. */
   readonly message?: string
-  /** Why `json` may be wrong. */
+  /** Set if `json` may be wrong, with the reason. */
   readonly warning?: string
 }
 
-/** The methods throw InvalidRecordError. A payload is what follows the schema id (`framedPayload`). */
+/** Converts between payloads and JSON. A payload is what follows the schema id (`framedPayload`). The methods throw InvalidRecordError. */
 export interface RecordCodec {
   decode(payload: Uint8Array): DecodedRecord
   encode(value: ExactJson, message: string | undefined): Uint8Array
-  /** The kinds of value that a top-level field takes. Undefined if the schema does not have the field. */
+  /** Returns the JSON kinds that a top-level field accepts, or undefined if the schema does not have the field. */
   fieldKinds(name: string, message: string | undefined): readonly JsonKind[] | undefined
 }
 
@@ -27,7 +27,7 @@ export class InvalidRecordError extends Error {
   }
 }
 
-/** Protobuf's runtimes have the same limit. */
+/** The maximum nesting depth of a record. Protobuf's runtimes have the same limit. */
 export const RECORD_DEPTH_MAX = 100
 
 export type JsonKind = 'null' | 'boolean' | 'number' | 'string' | 'array' | 'object'
@@ -48,7 +48,7 @@ export function parseRecordJson(text: string, path = ''): ExactJson {
   }
 }
 
-/** A CSV row as the object that it stands for. Text that fits none of a field's kinds stays a string, for the codec to refuse. */
+/** Converts a CSV row to a JSON object. Text that fits none of a field's kinds stays a string, for the codec to reject. */
 export function objectOfCells(
   cells: ReadonlyMap<string, string>,
   kindsOf: (name: string) => readonly JsonKind[] | undefined,
@@ -59,7 +59,7 @@ export function objectOfCells(
     const trimmed = text.trim()
     const opens = (kind: JsonKind, bracket: string): boolean => kinds.includes(kind) && trimmed.startsWith(bracket)
     if (text === '') {
-      // Otherwise the field is left out and takes its default.
+      // An empty cell becomes null or '' if the field accepts that. Otherwise the field is omitted and takes its default.
       if (kinds.includes('null')) object.set(name, null)
       else if (kinds.includes('string') && !kinds.includes('number')) object.set(name, '')
     } else if (kinds.includes('number') && isJsonNumberText(trimmed)) object.set(name, new ExactNumber(trimmed))

@@ -23,7 +23,7 @@ const recordOf = (...fields: [string, unknown][]) => ({
 })
 const cells = (row: Record<string, string>) => new Map(Object.entries(row))
 
-/** The JSON, or the error. */
+/** Returns the decoded JSON, or the error message. */
 async function decode(schema: SchemaSource, payload: Uint8Array): Promise<string | undefined> {
   const [result] = valueOf(await codecs.decode(schema, [payload]))
   return result?.ok ? result.value.json : result?.error
@@ -176,7 +176,7 @@ describe('Protobuf records', () => {
     assert.match((await read('', 1, 4, 0, 2, 8, 1)).warning ?? '', /as E\.Y, but it is E\.X/)
     assert.deepEqual(await read('', 2, 4, 0, 2, 16, 1), { json: '{"y":1}', message: 'E.Y' })
     assert.deepEqual(await read('', 2, 4, 0, 2, 8, 1), { json: '{"x":1}', message: 'E.X' })
-    // A placeholder has made both counts the same.
+    // With a placeholder, both ways of numbering messages agree.
     const held = 'message MEntry_Placeholder {}'
     assert.deepEqual(await read(held, 1, 4, 0, 4, 8, 1), { json: '{"y":1}', message: 'E.Y' })
     assert.equal((await read(held, 2, 4, 0, 4, 8, 1)).message, 'E.Y')

@@ -1,4 +1,4 @@
-// Decodes and encodes records in a worker thread of their own, so that reading records never delays a registration.
+// Decodes and encodes records in a dedicated worker thread, so that reading records never delays a schema registration.
 
 import type { SchemaResult, SchemaSource } from '../schema.ts'
 import { schemaCharacters, type SchemaEnv, SchemaWorker } from '../worker.ts'
@@ -10,7 +10,7 @@ import type { DecodedRecord } from './codec.ts'
  * the schema is invalid or a limit is reached. Otherwise it has one result for each record.
  */
 export interface RecordCodecs {
-  /** `payloads` come from `framedPayload`. After about 4 MB of JSON the results end early: pass the other payloads again. */
+  /** `payloads` come from `framedPayload`. Decoding stops after about 4 MB of JSON, so call again with the remaining payloads. */
   decode(schema: SchemaSource, payloads: readonly Uint8Array[]): Promise<SchemaResult<RecordResult<DecodedRecord>[]>>
   /** The results go to `frameWithSchemaId`. `message` names a Protobuf message; the default is the schema's first. */
   encode(
@@ -21,7 +21,7 @@ export interface RecordCodecs {
   close(): Promise<void>
 }
 
-/** Starts nothing until the first call. */
+/** The worker thread is not started until the first call. */
 export function recordCodecs(env: SchemaEnv): RecordCodecs {
   const worker = new SchemaWorker(env)
   return {

@@ -16,19 +16,19 @@ export interface FramedRecord {
   readonly headers: readonly { readonly key: Uint8Array; readonly value: Uint8Array | null }[]
 }
 
-/** Has either `json` or `error`. */
+/** A key or value decoded with its schema. It has either `json` or `error`. */
 export interface DecodedPart<Schema extends SchemaSource = SchemaSource> {
   readonly schemaId: FramedSchemaId
   readonly schema?: Schema
   readonly json?: string
   /** For Protobuf, the full name of the message. */
   readonly message?: string
-  /** Why `json` may be wrong. */
+  /** Set if `json` may be wrong, with the reason. */
   readonly warning?: string
   readonly error?: string
 }
 
-/** A part that is not framed is absent. */
+/** The decoded key and value of a record. A part without a schema id is absent. */
 export type DecodedParts<Schema extends SchemaSource = SchemaSource> = {
   [Part in RecordPart]?: DecodedPart<Schema>
 }
@@ -37,11 +37,11 @@ export interface RecordDecoderOptions<Schema> {
   readonly codecs: Pick<RecordCodecs, 'decode'>
   readonly clock: Pick<Clock, 'monotonicMs'>
   readonly parts: readonly RecordPart[]
-  /** The schema, or why there is none. `subject` is the topic's default subject, which selects a context. */
+  /** Resolves to the schema, or to an error message. `subject` is the topic's default subject, which selects a context. */
   readonly resolve: (schemaId: FramedSchemaId, subject: string) => Promise<Schema | string>
 }
 
-/** The payloads that name one schema, in the order of their records. */
+/** The payloads that share one schema id, in record order. */
 interface Group {
   readonly schemaId: FramedSchemaId
   readonly part: RecordPart
@@ -51,7 +51,7 @@ interface Group {
 
 const CACHED_SCHEMAS_MAX = 1000
 const CACHED_CHARACTERS_MAX = 32 * 1024 * 1024
-/** A missing schema may be imported later. */
+/** How long a failed lookup is cached. It expires because the schema may be imported later. */
 const MISSING_SCHEMA_MS = 10_000
 const JOB_BYTES_MAX = 1024 * 1024
 /** One call stops once it has produced this much JSON. */
@@ -74,7 +74,7 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
   }
 
   /**
-   * Returns results for the first records, at least one: it stops early at a limit on output, and at `untilMs` on the monotonic clock.
+   * Decodes a prefix of the records, at least one. It stops early at the output limit, or at `untilMs` on the monotonic clock.
    * Rejects if `resolve` does.
    */
   async decode(topic: string, records: readonly FramedRecord[], untilMs = Infinity): Promise<DecodedParts<Schema>[]> {
@@ -99,7 +99,7 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
     return results.slice(0, end)
   }
 
-  /** The result for a record that the caller gives up on. */
+  /** Builds an error result for a record that the caller gives up on. */
   failed(record: FramedRecord, error: string): DecodedParts<Schema> {
     const result: DecodedParts<Schema> = {}
     for (const part of this.#options.parts) {
@@ -125,7 +125,7 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
     return groups.values()
   }
 
-  /** Results for the first payloads, at least one. */
+  /** Decodes a prefix of the payloads, at least one. */
   async #run(
     schemaId: FramedSchemaId,
     schema: Schema | string,
@@ -157,7 +157,7 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
   }
 }
 
-/** Whether the key or value names a schema, as far as its bytes tell. */
+/** Whether the key or value appears to carry a schema id. */
 export const isFramed = (record: FramedRecord, part: RecordPart): boolean => frameOf(record, part) !== undefined
 
 function frameOf(
@@ -168,7 +168,7 @@ function frameOf(
   if (bytes === null) return undefined
   const header = record.headers.findLast(({ key }) => isSchemaIdHeader(key, part))?.value
   const schemaId = readSchemaId(bytes, header)
-  // Ids are positive, whereas a small big-endian long reads as id 0.
+  // Schema ids are positive. This avoids mistaking a small big-endian long for id 0.
   if (schemaId === undefined || ('id' in schemaId && schemaId.id <= 0)) return undefined
   return { schemaId, payload: framedPayload(bytes, header) }
 }

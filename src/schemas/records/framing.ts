@@ -1,4 +1,4 @@
-// How Confluent's serializers name a record's schema: a magic byte and an id, either before the payload or in a header.
+// Confluent's wire format for identifying a record's schema: a magic byte and an id, either before the payload or in a header.
 
 /** The headers that carry the id when the key or value itself does not. */
 export const SCHEMA_ID_HEADERS = { key: '__key_schema_id', value: '__value_schema_id' } as const
@@ -10,7 +10,7 @@ const GUID_FRAME_BYTES = 17
 
 export type FramedSchemaId = { readonly id: number } | { readonly guid: string }
 
-/** The schema that a key or value names, if any. `header` is the value of its last schema id header, which takes precedence. */
+/** Returns the schema id of a key or value, if any. `header` is the value of its last schema id header, which takes precedence. */
 export function readSchemaId(bytes: Uint8Array, header?: Uint8Array | null): FramedSchemaId | undefined {
   const frame = header ?? bytes
   if (frame[0] === MAGIC_ID && frame.length >= ID_FRAME_BYTES) {
@@ -21,7 +21,10 @@ export function readSchemaId(bytes: Uint8Array, header?: Uint8Array | null): Fra
   return { guid: hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-') }
 }
 
-/** What a codec decodes: everything after the id. For Protobuf it begins with the message indexes, which travel with the id. */
+/**
+ * Returns the bytes after the schema id, which a codec decodes. For Protobuf they begin with the message indexes, which are stored
+ * next to the id.
+ */
 export function framedPayload(bytes: Uint8Array, header?: Uint8Array | null): Uint8Array {
   const frame = header ?? bytes
   const rest = frame.subarray(frame[0] === MAGIC_GUID ? GUID_FRAME_BYTES : ID_FRAME_BYTES)
@@ -29,7 +32,7 @@ export function framedPayload(bytes: Uint8Array, header?: Uint8Array | null): Ui
   return rest.length === 0 ? bytes : Buffer.concat([rest, bytes])
 }
 
-/** Puts the id before what a codec has encoded. */
+/** Prepends the magic byte and schema id to an encoded payload. */
 export function frameWithSchemaId(id: number, payload: Uint8Array): Uint8Array {
   const framed = new Uint8Array(ID_FRAME_BYTES + payload.length)
   new DataView(framed.buffer).setInt32(1, id)

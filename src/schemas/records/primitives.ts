@@ -1,4 +1,4 @@
-// Decodes the keys and values for which the user named a primitive format. They are not looked up in the registry.
+// Decodes keys and values for which the user specified a primitive format. The schema registry is not consulted.
 
 import { decodePrimitive, type PrimitiveFormat, type PrimitivePart } from '../../base/primitive-formats.ts'
 import type { FramedRecord, RecordPart } from './decoder.ts'
@@ -8,7 +8,7 @@ export const RECORD_PARTS: readonly RecordPart[] = ['key', 'value']
 export type PartFormats = { readonly [Part in RecordPart]?: PrimitiveFormat | undefined }
 export type PrimitiveParts = { [Part in RecordPart]?: PrimitivePart }
 
-/** A part that is null or has no binary format is absent. */
+/** Decodes a record's key and value. A part is omitted if it is null or its format is `string` or unset. */
 export function primitivesOf(record: FramedRecord, formats: PartFormats): PrimitiveParts {
   const parts: PrimitiveParts = {}
   for (const part of RECORD_PARTS) {

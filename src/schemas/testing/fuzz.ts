@@ -26,7 +26,7 @@ const PIECES =
   )
 
 export class SchemaFuzzer {
-  /** How many damaged inputs were accepted and refused. */
+  /** How many mutated inputs were accepted and rejected. */
   readonly counts = { accepted: 0, refused: 0 }
   readonly #json = createJsonSchemaFormat()
   readonly #references = Object.entries(SAMPLE_PROTOS).map(([name, text]) => ({ name, text }))

@@ -1,4 +1,4 @@
-// The schema worker without a thread or a simulation, for tests.
+// Runs the schema worker inline, without a thread or a simulation, for tests.
 
 import { simWorkers } from '../../env/sim/sim-workers.ts'
 import type { Host } from '../../env/env.ts'

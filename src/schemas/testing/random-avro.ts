@@ -1,4 +1,4 @@
-// Seeded random pairs of Avro schemas: a schema, and the same schema after a few changes such as users make.
+// Generates seeded random pairs of Avro schemas: a schema, and the same schema after a few typical edits.
 
 import type { Prng } from '../../env/sim/prng.ts'
 import { AVRO_PRIMITIVES } from '../avro/types.ts'
@@ -129,7 +129,7 @@ function reachable(root: Shape): Shape[] {
   return [...shapes]
 }
 
-/** Without nested unions and duplicates, which Avro forbids. */
+/** Returns a union's branches without nested unions and duplicates, which Avro forbids. */
 function branchesOf(union: Shape): Shape[] {
   const flat = union.members.flatMap(({ shape }) => (shape.kind === 'union' ? branchesOf(shape) : shape))
   const named = flat.map((shape) => [NAMED.includes(shape.kind) ? fullName(shape) : shape.kind, shape] as const)

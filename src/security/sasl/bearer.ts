@@ -1,23 +1,23 @@
-// The message of a login with OAUTHBEARER (RFC 7628): a token that somebody else has given to the client.
+// Parses the client's SASL/OAUTHBEARER message (RFC 7628), which carries a token issued by a third party.
 
 import { tryDecodeUtf8 } from '../../base/try-parse.ts'
 
-/** Stands behind the header and behind each pair, and once more at the end. */
+/** Terminates the header and each key-value pair, and occurs once more at the end of the message. */
 const SEPARATOR = '\u0001'
 const headerForm = /^n,(?:a=([^,\0]*))?,$/i
 const pairForm = /^[A-Za-z]+=[^\0]*$/
 const tokenForm = /^auth=Bearer +([\w.~+/=-]+)$/i
 
 export interface BearerLogin {
-  /** The name under which it wants to act; '' is its own. */
+  /** The identity that the client wants to act as. Empty means its own. */
   readonly authorizationId: string
   readonly token: string
 }
 
-/** Clients send the token and perhaps some extensions; strangers would send as many parts as the node has time to look at. */
+/** Bounds the parsing work that an unauthenticated client can cause. Real clients send only the token and a few extensions. */
 const PARTS_MAX = 100
 
-/** Undefined for what is no such message. */
+/** Returns undefined if the message is malformed. */
 export function readBearerToken(message: Uint8Array): BearerLogin | undefined {
   const [header = '', ...parts] = (tryDecodeUtf8(message) ?? '').split(SEPARATOR, PARTS_MAX + 1)
   if (parts.length >= PARTS_MAX) return undefined

@@ -24,7 +24,7 @@ const claims = { sub: 'alice', exp: NOW_MS / 1000 + 60, iss: 'https://id', aud: 
 const ofRsa = (changes: object = {}): string =>
   signed({ alg: 'RS256', kid: 'r' }, { ...claims, ...changes }, rsa.privateKey)
 
-test('the token of RFC 7515, A.3', async () => {
+test('the example token of RFC 7515, A.3 is verified', async () => {
   const keys = keySet({
     kty: 'EC',
     crv: 'P-256',
@@ -41,7 +41,7 @@ test('the token of RFC 7515, A.3', async () => {
   assert.deepEqual((await keys.verify(token, rules, endsMs)).ok, false)
 })
 
-test('a token is taken from whom, for whom and for as long as it says', async () => {
+test('a token is accepted only with the expected issuer and audience, and within its validity period', async () => {
   const strict = { ...RULES, issuer: 'https://id', audiences: ['kafka'] }
   const check = async (token: string, rules: TokenRules = strict) => {
     const verdict = await KEYS.verify(token, rules, NOW_MS)
@@ -62,7 +62,7 @@ test('a token is taken from whom, for whom and for as long as it says', async ()
   assert.match(await check(ofRsa({ sub: '' })), /no user name in sub/)
 })
 
-test('no token chooses how it is checked, and none gets through with a change', async () => {
+test('a token cannot choose how it is verified, and any modified token is rejected', async () => {
   const refused = async (token: string): Promise<void> =>
     assert.equal((await KEYS.verify(token, RULES, NOW_MS)).ok, false, token)
   const other = generateKeyPairSync('rsa', { modulusLength: 2048 })
@@ -76,7 +76,7 @@ test('no token chooses how it is checked, and none gets through with a change', 
   const random = new Prng('tokens')
   for (const token of [ofRsa(), signed({ alg: 'ES256' }, claims, curve.privateKey)]) {
     for (let i = 0; i < 50; i++) {
-      // The last character also holds bits that say nothing.
+      // Skip the last character, which contains unused padding bits.
       const at = random.below(token.length - 1)
       const changed = token[at] === 'A' ? 'B' : 'A'
       await refused(token.slice(0, at) + changed + token.slice(at + 1))
@@ -101,7 +101,7 @@ test('PS256, ES512 and EdDSA are accepted', async () => {
   }
 })
 
-test('a key set is read as RFC 7517 says', async () => {
+test('a key set is parsed as RFC 7517 specifies', async () => {
   for (const text of ['', '[]', '{}', '{"keys":{}}']) {
     const read = () => new TokenKeySet(new TextEncoder().encode(text))
     assert.throws(read, { name: 'SyntaxError', message: /not a JSON Web Key Set/ })
@@ -119,7 +119,7 @@ test('a key set is read as RFC 7517 says', async () => {
   }
 })
 
-test('what a token says may be any JSON', async () => {
+test('token claims may contain any JSON', async () => {
   for (const odd of [{ toString: 1, valueOf: 1 }, null, 5, ['RS256']]) {
     for (const header of [{ alg: odd }, { alg: 'RS256', kid: odd }]) {
       const token = `${base64(header)}.${base64({ ...claims, aud: odd })}.AA`
@@ -128,7 +128,7 @@ test('what a token says may be any JSON', async () => {
   }
 })
 
-test('the message of RFC 7628 with its token', () => {
+test('the token is extracted from an RFC 7628 message', () => {
   const read = (text: string) => readBearerToken(new TextEncoder().encode(text))
   assert.deepEqual(read('n,,\u0001auth=Bearer a.b-c_d\u0001\u0001'), { authorizationId: '', token: 'a.b-c_d' })
   const whole = 'n,a=me,\u0001host=x\u0001port=1\u0001auth=bearer t\u0001key=value\u0001\u0001'
@@ -144,6 +144,6 @@ test('the message of RFC 7628 with its token', () => {
     assert.equal(read(text), undefined)
   }
   assert.equal(read(`n,,${'\u0001a=b'.repeat(130_000)}`), undefined)
-  // Were each token tried with all that follows, this would take minutes, in which the node does nothing else.
+  // With quadratic parsing, this message would block the node for minutes.
   assert.equal(read(`n,,\u0001${'auth=Bearer t\u0001'.repeat(130_000)}x`), undefined)
 })

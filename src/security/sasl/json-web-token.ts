@@ -15,7 +15,7 @@ import {
 import { tryDecodeUtf8 } from '../../base/try-parse.ts'
 
 export interface TokenRules {
-  /** '' or none: any. */
+  /** The expected issuer and audiences. An empty value accepts any. */
   readonly issuer: string
   readonly audiences: readonly string[]
   /** The claim that holds the user name. */
@@ -27,21 +27,21 @@ export interface TokenRules {
 export interface VerifiedToken {
   readonly ok: true
   readonly user: string
-  /** By the clock of `nowMs`, with the skew. */
+  /** The token's expiry time on the clock of `nowMs`, including the allowed skew. */
   readonly expiresMs: number
 }
 
 interface RejectedToken {
   readonly ok: false
-  /** For the node's log; it quotes nothing of the token. */
+  /** The reason, for the node's log. It never quotes the token. */
   readonly why: string
-  /** A key that was published since may have signed it. */
+  /** Set if the token may have been signed by a key published since the key set was fetched. */
   readonly mayBeNewer?: true
 }
 
 export type TokenVerdict = VerifiedToken | RejectedToken
 
-/** Asymmetric ones only: with `none` or an HMAC, anybody who can read the key set could sign. */
+/** Only asymmetric algorithms are accepted. With `none` or an HMAC, anyone who can read the key set could forge tokens. */
 const ALGORITHMS = [
   ...['RS', 'PS', 'ES'].flatMap((family) => [256, 384, 512].map((bits) => `${family}${bits}`)),
   'EdDSA',
@@ -60,10 +60,10 @@ type KeyFinder = ReturnType<typeof createLocalJWKSet>
 
 export class TokenKeySet {
   readonly #all: KeyFinder
-  /** Keys without an id, which a token with any id may have been signed with. */
+  /** The keys without a `kid`, which may have signed a token with any `kid`. */
   readonly #unnamed: KeyFinder
 
-  /** Throws SyntaxError for what is no key set. Keys that can't be used are ignored (RFC 7517, section 5). */
+  /** Throws SyntaxError if the bytes are not a key set. Unusable keys are ignored (RFC 7517, section 5). */
   constructor(bytes: Uint8Array) {
     const keys = keysIn(bytes)
     this.#all = createLocalJWKSet({ keys })
@@ -98,7 +98,7 @@ function keysIn(bytes: Uint8Array): JWK[] {
   try {
     set = JSON.parse(tryDecodeUtf8(bytes) ?? '')
   } catch {
-    // The parser's message quotes the text, and a wrong path may have led to a secret.
+    // Do not pass on the parser's message: it quotes the text, and a misconfigured path may point to a secret.
     throw new SyntaxError('it is not a JSON Web Key Set')
   }
   if (isObject(set) && Array.isArray(set['keys'])) return set['keys'].filter(isObject)
@@ -108,7 +108,7 @@ function keysIn(bytes: Uint8Array): JWK[] {
 const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
 
-/** Not verified. Undefined: the token is malformed. */
+/** Decodes a token without verifying it. Returns undefined if it is malformed. */
 function decode(token: string): { header: JWSHeaderParameters; claims: JWTPayload } | undefined {
   try {
     return { claims: decodeJwt(token), header: decodeProtectedHeader(token) }
@@ -118,7 +118,7 @@ function decode(token: string): { header: JWSHeaderParameters; claims: JWTPayloa
   }
 }
 
-/** How jose and Web Crypto say that a key is malformed, private or too short. */
+/** Matches the errors that jose and Web Crypto throw for a malformed, private or too short key. */
 const isKeyProblem = (error: unknown): boolean =>
   error instanceof errors.JOSEError || error instanceof TypeError || error instanceof DOMException
 
@@ -131,7 +131,7 @@ async function* matching(find: KeyFinder, header: JWSHeaderParameters): AsyncGen
   }
 }
 
-/** Undefined: this key did not sign it. */
+/** Verifies the token with one key. Returns undefined if this key did not sign it. */
 async function verifyWith(
   key: CryptoKey,
   token: string,
@@ -161,7 +161,10 @@ async function verifyWith(
   }
 }
 
-/** Whether another key would help. So a client that knows neither issuer nor audience can't make the node fetch keys. */
+/**
+ * Whether the claims would pass with a valid signature. This keeps a client that knows neither issuer nor audience from triggering
+ * JWKS fetches.
+ */
 function couldPass({ exp, iss, aud }: JWTPayload, rules: TokenRules, nowMs: number): boolean {
   const { issuer, audiences, skewMs } = rules
   if (typeof exp !== 'number' || nowMs >= exp * 1000 + skewMs) return false

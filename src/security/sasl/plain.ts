@@ -1,4 +1,4 @@
-// The one message of a login with PLAIN (RFC 4616): the name and the password as they are.
+// The single message of SASL/PLAIN (RFC 4616), which holds the user name and password in clear text.
 
 import { tryDecodeUtf8 } from '../../base/try-parse.ts'
 
@@ -7,7 +7,7 @@ export interface PlainLogin {
   readonly password: string
 }
 
-/** Undefined for what is no such message, or wants to act under the name of another user. */
+/** Returns undefined if the message is malformed or its authorization id is another user. */
 export function readPlainToken(token: Uint8Array): PlainLogin | undefined {
   const text = tryDecodeUtf8(token)
   const [authorizationId, user, password, ...more] = text?.split('\0') ?? []

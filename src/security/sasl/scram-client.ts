@@ -1,4 +1,5 @@
-// The client's side of a login with SCRAM. It proves the password without sending it, and believes only a server that knows it too.
+// The client side of SASL/SCRAM. It proves knowledge of the password without sending it, and verifies that the server has the
+// credential too.
 
 import { equalMacs } from '../mac.ts'
 import {
@@ -18,7 +19,7 @@ import {
   toBase64,
 } from './scram-messages.ts'
 
-/** More would keep this process busy for whoever answers as a server. */
+/** The limit keeps a malicious server from tying up this process's CPU. */
 const ITERATIONS_MAX = 64 * SCRAM_ITERATIONS.max
 
 export class ScramClient {
@@ -27,13 +28,13 @@ export class ScramClient {
   readonly #first: ClientFirst
   #expected: Uint8Array | undefined
 
-  /** `nonce`: random, never used before, of visible characters without a comma. */
+  /** `nonce` must be random, never reused, and consist of printable characters other than a comma. */
   constructor(options: {
     readonly mechanism: ScramMechanism
     readonly user: string
     readonly password: string
     readonly nonce: string
-    /** The user is the id of a delegation token, and the password its secret. */
+    /** True if `user` is a delegation token id and `password` is the token's secret. */
     readonly isToken?: boolean
   }) {
     this.#mechanism = options.mechanism
@@ -41,12 +42,12 @@ export class ScramClient {
     this.#first = clientFirst(options.user, options.nonce, options.isToken)
   }
 
-  /** The first message. */
+  /** Returns the client-first message. */
   begin(): string {
     return this.#first.gs2Header + this.#first.bare
   }
 
-  /** The last message, to the server's first. Throws where it can't be answered. */
+  /** Returns the client-final message for the server-first message. Throws if that is invalid. */
   prove(answered: string): string {
     const server = readServerFirst(answered)
     if (server === undefined) throw new Error('the server sent a malformed SCRAM message')
@@ -56,7 +57,7 @@ export class ScramClient {
     if (server.iterations > ITERATIONS_MAX) {
       throw new Error(`the server asks for ${server.iterations} iterations, which are too many`)
     }
-    // With the answer, whoever pretends to be the server could guess the password in no time.
+    // With few iterations, a fake server could quickly brute-force the password from the proof.
     if (server.iterations < SCRAM_ITERATIONS.min) {
       throw new Error(`the server asks for ${server.iterations} iterations, which are too few`)
     }
@@ -70,7 +71,7 @@ export class ScramClient {
     return clientFinal({ withoutProof, proof })
   }
 
-  /** Throws unless the server's last message shows that it knows the user. */
+  /** Verifies the server-final message. Throws unless it proves that the server has the user's credential. */
   check(answered: string): void {
     const signature = readServerFinal(answered)
     if (signature !== undefined && this.#expected !== undefined) {

@@ -1,16 +1,16 @@
-// What a server keeps of a password for SCRAM (RFC 5802): enough to check a login, and not enough to log in elsewhere. The bytes are
-// those of Apache Kafka's ScramFormatter, which takes passwords as UTF-8 without preparing them further.
+// The SCRAM credential that a server stores (RFC 5802). It suffices to verify a password, but not to authenticate elsewhere. The
+// bytes match those of Kafka's ScramFormatter, which encodes passwords as UTF-8 without SASLprep.
 
 import { createHmac, hash as digest, pbkdf2Sync } from 'node:crypto'
 
-/** As the protocol numbers them (KIP-554). */
+/** The SCRAM mechanisms, with their codes in Kafka's protocol (KIP-554). */
 export const SCRAM_MECHANISMS = {
   'SCRAM-SHA-256': { number: 1, hash: 'sha256', keyBytes: 32 },
   'SCRAM-SHA-512': { number: 2, hash: 'sha512', keyBytes: 64 },
 } as const
 export type ScramMechanism = keyof typeof SCRAM_MECHANISMS
 
-/** Kafka's bounds: fewer are too easy to guess through, more take a client too long. */
+/** Kafka's bounds on the iteration count. Fewer are too easy to brute-force, and more take a client too long. */
 export const SCRAM_ITERATIONS = { min: 4096, max: 16_384 } as const
 
 export interface ScramCredential {
@@ -20,7 +20,7 @@ export interface ScramCredential {
   readonly serverKey: Uint8Array
 }
 
-/** As much as the password itself to whoever logs in so. */
+/** A salted password is as sensitive as the password itself, because it suffices to authenticate with SCRAM. */
 export interface SaltedPassword extends Pick<ScramCredential, 'salt' | 'iterations'> {
   readonly mechanism: ScramMechanism
   readonly saltedPassword: Uint8Array
@@ -43,7 +43,7 @@ export function hash(mechanism: ScramMechanism, bytes: Uint8Array): Uint8Array {
   return new Uint8Array(digest(SCRAM_MECHANISMS[mechanism].hash, bytes, 'buffer'))
 }
 
-/** Takes a millisecond or more, as it is meant to. */
+/** Computes SCRAM's SaltedPassword with PBKDF2. It is deliberately slow, taking a millisecond or more. */
 export function saltPassword(
   mechanism: ScramMechanism,
   password: string,
@@ -69,13 +69,13 @@ export function credentialOf(
   }
 }
 
-/** Whether what somebody has shown is still among what the user logs in by. */
+/** Whether the credential that a client authenticated with is still one of the user's current credentials. */
 export function countsStill(
   shown: ScramCredential,
   known: ReadonlyMap<ScramMechanism, ScramCredential> | undefined,
 ): boolean {
   if (known === undefined) return false
-  // A snapshot of the metadata makes all of them anew.
+  // Also compare by value, because loading a metadata snapshot recreates the credential objects.
   for (const one of known.values()) {
     if (one === shown || Buffer.compare(one.storedKey, shown.storedKey) === 0) return true
   }
@@ -83,15 +83,15 @@ export function countsStill(
 }
 
 /**
- * Salts look like those that Kafka's tools make, a random number in base 36, so that nobody can tell by them where a user comes from, or
- * whether there is one (`decoyOf`). `random`: 17 bytes or more.
+ * Builds a salt like those of Kafka's tools, a random number in base 36, so that it reveals neither where a user was created nor
+ * whether the user exists (`decoyOf`). `random` must have at least 17 bytes.
  */
 export function saltOf(random: Uint8Array): Uint8Array {
   const number = BigInt(`0x${Buffer.from(random).toString('hex')}`)
   return new TextEncoder().encode(BigInt.asUintN(SALT_BITS, number).toString(36))
 }
 
-/** For each mechanism, what a password that is new becomes, with a salt of its own. */
+/** Salts a new password for every SCRAM mechanism, each with its own salt. */
 export function saltedForAll(password: string, random: (bytes: number) => Uint8Array): readonly SaltedPassword[] {
   return (Object.keys(SCRAM_MECHANISMS) as ScramMechanism[]).map((mechanism) => {
     const options = { salt: saltOf(random(SALT_BYTES)), iterations: SCRAM_ITERATIONS.min }
@@ -100,8 +100,8 @@ export function saltedForAll(password: string, random: (bytes: number) => Uint8A
 }
 
 /**
- * For a name that no user has: a credential that no password fits, always the same one for the name as long as the secret `seed` is the
- * same. Who logs in so can't tell it from a wrong password.
+ * Returns a fake credential for an unknown user, which no password matches. It is deterministic for a given name and secret `seed`,
+ * so a client cannot distinguish an unknown user from a wrong password.
  */
 export function decoyOf(mechanism: ScramMechanism, seed: Uint8Array, user: string): ScramCredential {
   const part = (what: string): Uint8Array => hmac(mechanism, seed, `${mechanism} ${what} ${user}`)

@@ -1,15 +1,15 @@
-// The four messages of a login with SCRAM (RFC 5802), as text and as what they say. Channel binding is not offered, as in Kafka.
+// Parses and formats the four SCRAM messages (RFC 5802). As in Kafka, channel binding is not supported.
 
 export interface ClientFirst {
-  /** The beginning up to the name, which the client's last message repeats in base64. */
+  /** The GS2 header before the user name, which the client-final message repeats in base64. */
   readonly gs2Header: string
-  /** The name under which it wants to act; '' is its own. */
+  /** The identity that the client wants to act as. Empty means its own. */
   readonly authorizationId: string
   readonly user: string
-  /** The name is that of a delegation token (KIP-48). */
+  /** True if `user` is a delegation token id (KIP-48). */
   readonly isToken: boolean
   readonly nonce: string
-  /** The message without the beginning: the first part of what both sides sign. */
+  /** The message without the GS2 header. It is the first part of the AuthMessage that both sides sign. */
   readonly bare: string
 }
 
@@ -23,14 +23,14 @@ export interface ClientFinal {
   readonly channelBinding: string
   readonly nonce: string
   readonly proof: Uint8Array
-  /** The message without its proof: the last part of what both sides sign. */
+  /** The message without its proof. It is the last part of the AuthMessage that both sides sign. */
   readonly withoutProof: string
 }
 
 const NONCE = '[\\x21-\\x2b\\x2d-\\x7e]+'
 const NAME = '(?:[^=,\\0]|=2C|=3D)+'
 const BASE64 = '(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?'
-/** Unknown ones are passed over; a mandatory one (`m=`) stands before the name, where it matches nothing. */
+/** Unknown extensions are ignored. A mandatory extension (`m=`) precedes the user name, so such a message fails to match. */
 const EXTENSIONS = '(?:,[A-Za-z]+=[^,\\0]+)*'
 
 const clientFirstForm = new RegExp(`^([ny],(?:a=(${NAME}))?,)(n=(${NAME}),r=(${NONCE})(${EXTENSIONS}))$`)
@@ -43,7 +43,7 @@ const unescaped = (name: string): string => name.replaceAll('=2C', ',').replaceA
 const bytesOf = (base64: string): Uint8Array => new Uint8Array(Buffer.from(base64, 'base64'))
 export const toBase64 = (bytes: Uint8Array | string): string => Buffer.from(bytes).toString('base64')
 
-/** Each reader gives undefined for what is no such message. */
+/** Parses the client-first message. Like the other parsers here, returns undefined if it is malformed. */
 export function readClientFirst(text: string): ClientFirst | undefined {
   const match = clientFirstForm.exec(text)
   if (match === null) return undefined
@@ -83,7 +83,7 @@ export function readClientFinal(text: string): ClientFinal | undefined {
 export const clientFinal = ({ withoutProof, proof }: Pick<ClientFinal, 'withoutProof' | 'proof'>) =>
   `${withoutProof},p=${toBase64(proof)}`
 
-/** What the server signed. */
+/** Returns the server signature from the server-final message, or undefined if it is malformed. */
 export function readServerFinal(text: string): Uint8Array | undefined {
   const match = serverFinalForm.exec(text)
   return match === null ? undefined : bytesOf(match[1] ?? '')

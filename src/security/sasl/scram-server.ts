@@ -1,4 +1,4 @@
-// The server's side of a login with SCRAM: what it answers to each of the client's two messages.
+// The server side of SASL/SCRAM, which responds to the client's two messages.
 
 import { equalMacs } from '../mac.ts'
 import { hash, hmac, type ScramCredential, type ScramMechanism } from './scram-credential.ts'
@@ -13,9 +13,9 @@ import {
 
 export interface ScramServerOptions {
   readonly mechanism: ScramMechanism
-  /** Random, never used before, of visible characters without a comma. */
+  /** The server nonce. It must be random, never reused, and consist of printable characters other than a comma. */
   readonly nonce: string
-  /** Also for a name that no user has, one that no password fits. */
+  /** Looks up a user's credential. For an unknown user, it must return a decoy that no password matches. */
   readonly credentialOf: (asked: Pick<ClientFirst, 'user' | 'isToken'>) => ScramCredential
 }
 
@@ -25,12 +25,12 @@ export type ScramAnswer =
       readonly kind: 'proven'
       readonly text: string
       readonly user: string
-      /** The name is that of a delegation token. */
+      /** True if `user` is a delegation token id. */
       readonly isToken: boolean
-      /** What the password fits. */
+      /** The credential that the client's proof matched. */
       readonly credential: ScramCredential
     }
-  /** Why is for this side alone. */
+  /** Authentication failed. `why` is for the server's log only and must not be sent to the client. */
   | { readonly kind: 'refused'; readonly why: string }
 
 const WRONG_TOKEN =
@@ -53,7 +53,7 @@ export class ScramServer {
     this.#options = options
   }
 
-  /** `text`: the client's next message. */
+  /** Processes the client's next message. */
   step(text: string): ScramAnswer {
     if (this.#ended) return refused('a SCRAM message arrived after the final one')
     if (this.#begun === undefined) return this.#begin(text)
@@ -79,7 +79,8 @@ export class ScramServer {
     const { mechanism } = this.#options
     const last = readClientFinal(text)
     if (last === undefined) return refused('the final SCRAM message is malformed')
-    // librdkafka before 2.6.1 puts its own part before the whole of it. This side's part, which is new with each login, ends it either way.
+    // librdkafka before 2.6.1 prepends its own nonce again, so check only that the nonce ends with the server's part, which is fresh
+    // each time.
     if (!last.nonce.endsWith(this.#options.nonce)) {
       return refused('the final SCRAM message has the wrong nonce')
     }

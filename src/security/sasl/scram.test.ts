@@ -1,4 +1,4 @@
-// SCRAM against the vectors of RFC 7677 and a credential that Kafka made; then both sides against each other, and against noise.
+// Tests SCRAM against the RFC 7677 vectors and a credential made by Kafka, then the client and server against each other and random input.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -26,7 +26,7 @@ function made(mechanism: ScramMechanism, password: string, salt: Uint8Array): Sc
   return credentialOf(mechanism, saltPassword(mechanism, password, options), options)
 }
 
-test('both sides say what RFC 7677 has', () => {
+test('client and server produce the messages of RFC 7677', () => {
   const mechanism = 'SCRAM-SHA-256'
   const nonce = 'rOprNGfwEbeRWgbNEkqO'
   const client = new ScramClient({ mechanism, user: 'user', password: 'pencil', nonce })
@@ -55,7 +55,7 @@ test('both sides say what RFC 7677 has', () => {
   assert.equal(server.step(last).kind, 'refused')
 })
 
-/** Names and passwords as nobody should have them. */
+/** Awkward user names and passwords. */
 const odd = ['a', 'a,b=c', '=2C', '=', 'ä ö', 'п"\n', '😀', 'x'.repeat(300), ' ', 'n=,r=,p=']
 
 interface Side {
@@ -79,7 +79,7 @@ function logIn(
   return last.user
 }
 
-test('whoever knows the password logs in under its name, whatever that is, and nobody else', () => {
+test('only the correct password authenticates, for any user name', () => {
   for (const mechanism of MECHANISMS) {
     for (const [i, user] of odd.entries()) {
       const password = odd[(i + 3) % odd.length]!
@@ -94,7 +94,7 @@ test('whoever knows the password logs in under its name, whatever that is, and n
   }
 })
 
-test('no login gets through with any character changed', () => {
+test('authentication fails if any character of a message is changed', () => {
   const random = new Prng('changed')
   const mechanism = 'SCRAM-SHA-256'
   const credential = made(mechanism, 'secret', saltOf(random.bytes(17)))
@@ -107,7 +107,7 @@ test('no login gets through with any character changed', () => {
       () => credential,
       (text, message) => {
         if (message !== changed) return text
-        // The client itself would not go on after a change of its nonce.
+        // Leave the nonce intact, because the client itself would abort if it changed.
         const at = random.below(message === 0 ? text.indexOf(',r=') : text.length)
         const other = String.fromCharCode(32 + ((text.charCodeAt(at) - 31 + random.below(94)) % 95))
         return text.slice(0, at) + other + text.slice(at + 1)
@@ -117,7 +117,7 @@ test('no login gets through with any character changed', () => {
   }
 })
 
-/** What the server says to a client that knows the password, and ends so. */
+/** Returns the server's result for a client that knows the password and sends this final message. */
 function endedWith(withoutProof: string, begin = 'n,,'): string {
   const mechanism = 'SCRAM-SHA-256'
   const credential = made(mechanism, 'b', saltOf(new Uint8Array(17).fill(3)))
@@ -131,20 +131,20 @@ function endedWith(withoutProof: string, begin = 'n,,'): string {
   return server.step(clientFinal({ withoutProof, proof })).kind
 }
 
-test('a client of older librdkafka says its own nonce twice, and is let in', () => {
+test('an older librdkafka client that repeats its nonce is accepted', () => {
   assert.equal(endedWith('c=biws,r=abcdef'), 'proven')
   assert.equal(endedWith('c=biws,r=abcabcdef'), 'proven')
 })
 
-test('also who knows the password ends the login that it began, under its own name', () => {
-  // The answer to another login; another beginning than the first one; the name of somebody else.
+test('even with the right password, a client must finish the exchange that it began, under its own name', () => {
+  // A response to another exchange, a changed GS2 header, and another user's name.
   assert.equal(endedWith('c=biws,r=abcdeg'), 'refused')
   assert.equal(endedWith('c=eSws,r=abcdef'), 'refused')
   assert.equal(endedWith('c=bixhPWEs,r=abcdef', 'n,a=a,'), 'proven')
   assert.equal(endedWith('c=bixhPWIs,r=abcdef', 'n,a=b,'), 'refused')
 })
 
-test('a name that nobody has looks like one with another password, every time', () => {
+test('an unknown user is indistinguishable from a wrong password, on every attempt', () => {
   const seed = new Uint8Array(32).fill(7)
   for (const mechanism of MECHANISMS) {
     const decoy = decoyOf(mechanism, seed, 'nobody')
@@ -161,7 +161,7 @@ test('a name that nobody has looks like one with another password, every time', 
   }
 })
 
-test('a client believes no server that does not know it, or keeps it busy', () => {
+test('a client rejects a server that lacks its credential or demands too many iterations', () => {
   const client = () => new ScramClient({ mechanism: 'SCRAM-SHA-256', user: 'a', password: 'b', nonce: 'abc' })
   assert.throws(() => client().prove('r=other,s=AAAA,i=4096'), /wrong nonce/)
   assert.throws(() => client().prove('r=abc,s=AAAA,i=4096'), /wrong nonce/)
@@ -174,7 +174,7 @@ test('a client believes no server that does not know it, or keeps it busy', () =
   assert.throws(() => proving.check('e=other-error'), /signature is wrong/)
 })
 
-test('what is no message of SCRAM is told from what is', () => {
+test('malformed SCRAM messages are rejected', () => {
   assert.equal(readClientFirst('n,a=b,n=b,r=x')?.authorizationId, 'b')
   assert.equal(readClientFirst('y,,n=b,r=x,z=more')?.nonce, 'x')
   for (const text of ['', 'n,,', 'p=tls-unique,,n=a,r=x', 'n,,m=1,n=a,r=x', 'n,,n=a=b,r=x', 'n,,n=,r=x']) {
@@ -183,12 +183,12 @@ test('what is no message of SCRAM is told from what is', () => {
   for (const text of ['r=x,s=AAAA,i=0', 'r=x,s=A,i=4096', 'r=x,s=AAAA,i=1e9']) {
     assert.equal(readServerFirst(text), undefined, text)
   }
-  // As long as a token may be.
+  // The user name is as long as the largest allowed SASL message.
   assert.equal(readClientFirst(`n,,n=${'a'.repeat(524_288)}`), undefined)
   assert.equal(readClientFirst(`n,,n=a,r=x${',b=c'.repeat(130_000)},`), undefined)
 })
 
-test('PLAIN: a name and a password, and nobody acts under another name', () => {
+test('PLAIN carries a name and a password, and rejects another authorization id', () => {
   const token = plainToken({ user: 'ä', password: 'p=,' })
   assert.deepEqual(readPlainToken(token), { user: 'ä', password: 'p=,' })
   const read = (text: string) => readPlainToken(Buffer.from(text, 'latin1'))

@@ -1,5 +1,5 @@
-// Random access rules and questions about them, for a comparison with Kafka's own authorizer: a scenario is a few rules and 500 questions.
-// Names, principals and hosts are few and alike, so that most questions meet several rules.
+// Generates random ACLs and authorization queries, for comparison with Kafka's own authorizer. A scenario has a few ACLs and 500
+// queries. Names, principals and hosts come from small, similar sets, so that most queries match several ACLs.
 
 import { below, pick, type Random, seeded } from '../../protocol/testing/random.ts'
 import { type AclBinding, PatternType, Permission, WILDCARD } from '../acl-binding.ts'
@@ -16,7 +16,7 @@ export interface Question {
   readonly host: string
   readonly operation: AclOperation
   readonly resourceType: AclResource
-  /** Null: whether there can be any resource with which it is allowed. */
+  /** The resource name, or null to ask whether the operation is allowed on any resource of the type. */
   readonly name: string | null
 }
 
@@ -36,8 +36,8 @@ const CHARACTERS = ['a', 'a', 'a', 'b', 'b', '.', 'ä', '*'] as const
 const NAME_MAX = 6
 
 /**
- * None begins with an asterisk and goes on: Kafka's authorizer takes the wildcard for the beginning of such a name, and passes over its
- * rules, those that deny as well.
+ * Generates a resource name. Only the wildcard itself begins with an asterisk, because for other such names Kafka's authorizer
+ * mistakes the wildcard for a prefix and skips its ACLs, including Deny ones.
  */
 function name(random: Random): string {
   const length = 1 + below(random, NAME_MAX)
@@ -82,7 +82,7 @@ export function scenario(seed: number): Scenario {
   }
 }
 
-/** Ours, one digit for each question: 1 is allowed. */
+/** Returns Chronik's decisions, one digit per query: 1 for allowed, 0 for denied. */
 export function decisions({ superusers, allowsUnruled, rules, questions }: Scenario): string {
   const known = rules.reduce((all, one) => all.with(one), AclIndex.EMPTY)
   const authorizer = new AclAuthorizer({
@@ -103,6 +103,6 @@ export function decisions({ superusers, allowsUnruled, rules, questions }: Scena
 }
 const ASKER = { principal: ANONYMOUS, clientHost: '', listener: 'PLAINTEXT' }
 
-/** The digits in a quarter of the room. */
+/** Packs the binary digits into hexadecimal, four per character. */
 export const packed = (digits: string): string =>
   digits.replace(/.{1,4}/g, (four) => Number.parseInt(four.padEnd(4, '0'), 2).toString(16))

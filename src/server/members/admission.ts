@@ -27,7 +27,7 @@ export class Admission {
     this.#options = options
   }
 
-  /** Until then, only replacement disks are admitted, which need no controller. */
+  /** Before this call, only replacement disks are admitted, because they need no controller. */
   useController(controller: Pick<ControllerCommands, 'changeMember'>): void {
     this.#controller = controller
   }
@@ -65,7 +65,7 @@ export class Admission {
     return (isUndecided(result) ? retry : refused)(result.errorMessage ?? '')
   }
 
-  /** Undefined: it is a new node, for the controller to decide. */
+  /** Returns undefined for a new node, which the controller must decide on. */
   #checkNewDirectory(
     { members }: MemberList,
     { nodeId, address, lostDirectories }: JoinRequest,

@@ -1,5 +1,5 @@
-// Both sides of a meeting between a cluster and a second one at its founders' addresses (law R6, decision 0058): what a member tells
-// the node at such an address, and what that node does when it is told.
+// Detects a second cluster that runs at this cluster's founders' addresses (law R6, decision 0058). Covers both sides: what a member
+// tells the node at such an address, and how that node reacts.
 
 import type { NodeId } from '../../base/brand.ts'
 import { hostPort } from '../../base/hosts.ts'
@@ -51,14 +51,17 @@ export class ClusterGuard {
     this.#metadata = metadata
   }
 
-  /** Waits for calls of another cluster, if this one consists of a single machine. A larger one has to find its majority first. */
+  /** If this cluster has a single machine, waits for calls from another cluster. A larger one waits for its majority anyway. */
   async listen(): Promise<void> {
     const { env, membership, shards } = this.#options
     if (membership.peers.length >= shards) return
     await sleepFor(env.timers, LISTEN_MS)
   }
 
-  /** Where removed founders may run. While a founder is a member, its address is dialled anyway, and no cluster forms without it. */
+  /**
+   * The addresses at which removed founders may still run. A founder that is still a member is dialled anyway, and no cluster forms
+   * without it.
+   */
   formerAddresses(): NetAddress[] {
     const { membership, configured } = this.#options
     const { members = [], removed = [] } = membership.list ?? {}

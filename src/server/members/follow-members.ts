@@ -1,4 +1,4 @@
-// Carries joins and removals from the metadata into this node's list of members.
+// Applies joins and removals from the metadata to this node's member list.
 
 import { Level } from '../../base/format-level.ts'
 import type { Member } from '../../peers/membership/member-list.ts'
@@ -8,7 +8,10 @@ import { levelOf, type MetadataImage } from '../../controller/metadata/metadata-
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { NetAddress } from '../../env/network.ts'
 
-/** `configured`: the addresses in this node's options, for founders that have not registered. Returns the function that stops it. */
+/**
+ * `configured` supplies addresses from this node's options, for founders that have not registered. Returns a function that
+ * unsubscribes.
+ */
 export function followMembers(
   metadata: Pick<MetadataView, 'image' | 'onChange'>,
   membership: MemberTable,

@@ -1,4 +1,4 @@
-// How an empty directory joins a cluster: it asks any member until it is admitted, and records its id. The node then starts again, as a
+// Joins a cluster with an empty data directory. The node asks members until it is admitted, stores its id, and then starts again as a
 // member.
 
 import { asNodeId } from '../../base/brand.ts'
@@ -25,7 +25,7 @@ export interface JoinParts {
   readonly dataDir: string
   readonly store: Store
   readonly encryption: Encryption
-  /** Of a removed node that joins again. */
+  /** The member file of a removed node that is rejoining. */
   readonly file: MemberFile | undefined
   readonly onWaiting: (reason: string) => void
 }
@@ -39,7 +39,7 @@ const CONNECT_MS_MAX = 3_000
 /** Longer than a member waits for the controller. */
 const RESPONSE_MS_MAX = 30_000
 const RETRY_MS = 500
-/** After so many rounds in which no address was usable, the start fails. */
+/** Startup fails after this many rounds without a usable address. */
 const UNUSABLE_ROUNDS_MAX = 3
 const LOG_INTERVAL_MS = 10_000
 
@@ -63,7 +63,7 @@ export async function joinCluster(options: ChronikOptions, cluster: ClusterOptio
     for (const seed of seeds) {
       const outcome = await ask(context, seed, request)
       if (outcome.kind === 'admitted') {
-        // Law R6: before it counts any peer, the node must know which directories no longer count.
+        // Law R6: the node must know which directories were replaced before it counts any peer.
         await store.replacedDirectories.accept(outcome.replaced)
         const { nodeId, list } = outcome
         await writeMemberFile(env.disk, dataDir, { nodeId, peers: foundersOf(cluster), list })

@@ -1,4 +1,4 @@
-// Whole nodes that join a running cluster, restart, move and are refused, in simulated time.
+// Tests full nodes that join a running cluster, restart, change address or are rejected, in simulated time.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

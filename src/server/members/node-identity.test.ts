@@ -1,4 +1,4 @@
-// Options that would make a node act as another one, or found a second cluster.
+// Tests options that would make a node impersonate another, or found a second cluster.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -12,7 +12,7 @@ import { identify } from './node-identity.ts'
 const raft = { host: '0.0.0.0', port: 9192 }
 const peers = [1, 2, 3].map((id) => ({ nodeId: asNodeId(id), host: `n${id}`, port: 9192 }))
 
-/** `owner`: the node of a cluster of three whose member file the directory has. */
+/** `owner` is the node, of a three-node cluster, whose member file is in the directory. */
 async function identified(cluster: ClusterOptions, owner?: number) {
   const simulation = new Simulation(1)
   const { disk, log } = simulation.host('node').boot()

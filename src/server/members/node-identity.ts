@@ -1,4 +1,4 @@
-// Which node this process is, decided from its options and the member file before anything is opened.
+// Determines this process's node identity from its options and the member file, before anything is opened.
 
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import { type MemberFile, readMemberFile } from '../../peers/membership/member-file.ts'
@@ -23,7 +23,7 @@ export class NodeRemovedError extends Error {
 export interface StartIdentity {
   /** While the node is joining, a placeholder that is stored and sent nowhere. */
   readonly nodeId: NodeId
-  /** The directory must ask a cluster for an id. */
+  /** True if the directory must get a node id from a cluster. */
   readonly isJoining: boolean
   /** With the node's id and its advertised Raft address filled in. */
   readonly options: ChronikOptions
@@ -66,14 +66,14 @@ export async function identify(
   return { nodeId, isJoining: known === undefined, options: { ...asked, nodeId, ...raft }, file }
 }
 
-/** One peer and no secret: a Raft port would let any local process join and bypass ACLs. */
+/** A node with one peer and no secret stays standalone, because a Raft port would let any local process join and bypass ACLs. */
 const isStandalone = ({ peers, join, secret }: ClusterOptions): boolean =>
   peers?.length === 1 && join === undefined && secret === undefined
 
-/** No other founder could tell this node that its cluster exists. */
+/** A sole founder has no other founder to tell it that its cluster already exists. */
 const isSoleFounder = ({ peers = [] }: ClusterOptions): boolean => peers.length <= 1
 
-/** Undefined: the node has to join. */
+/** Returns undefined if the node must join to get an id. */
 function knownIdOf(
   { nodeId: given, cluster }: ChronikOptions,
   file: MemberFile | undefined,

@@ -1,4 +1,4 @@
-// Ends the waits of a node's start when it turns out that the node was removed: nobody would ever respond to it.
+// Aborts a node's startup waits once it learns that it was removed, because no peer would ever respond to it.
 
 import type { MemberTable } from '../../peers/membership/membership.ts'
 

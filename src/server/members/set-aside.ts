@@ -4,7 +4,7 @@ import { type MemberFile, writeMemberFile } from '../../peers/membership/member-
 import type { Env } from '../../env/env.ts'
 
 const LOCK_FILE = 'lock'
-/** Only Chronik's own entries move: the directory may be the root of a volume. */
+/** Matches Chronik's own entries. Only these are moved, because the directory may be the root of a volume. */
 const NODE_DATA = /^((chronik|replaced|suspect)\.json|damaged\.\d+|checkpoint|journal|logs)([.-]\w+)?$/
 
 /** The member file changes last, so an interrupted call is repeated at the next start. Fails with DiskError. */

@@ -36,7 +36,7 @@ export async function checkNobodyDials(
       },
     })
   } catch (error) {
-    // A standalone node does not need the port, and no member's calls for this node arrive at another program.
+    // A standalone node does not need the port. If another program holds it, no cluster member is calling this node there.
     if (error instanceof NetError) return
     throw error
   }

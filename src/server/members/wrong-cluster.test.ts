@@ -32,13 +32,13 @@ const alone = (cluster: SimCluster, host: number, secret = SIM_SECRET): ClusterO
   secret,
 })
 
-/** Why the process of host 1 ends within the next seconds. */
+/** Returns the reason why the process on host 1 exits within the next few seconds. */
 async function stopOf(cluster: SimCluster): Promise<string> {
   await cluster.pass(4_000)
   return cluster.host(1).fatals.at(-1) ?? 'it runs'
 }
 
-test('an empty sole founder that its members dial founds no cluster, unless its secret is another', async () => {
+test('an empty sole founder that its members dial founds no cluster, unless its secret differs', async () => {
   const { cluster, clusterId } = await grown(1)
   wipe(cluster, 1)
   assert.match(await refusalOf(cluster, 1), /node 1 has another data directory.*--lost-directory/)
@@ -91,7 +91,7 @@ test('an empty founder waits for a --join address that is there but silent', asy
   assert.match(await cluster.settle(outcome), /has another data directory/)
 })
 
-test('a removed founder that starts on an empty directory is told of its removal', async () => {
+test('a removed founder that starts on an empty directory learns of its removal', async () => {
   const { cluster } = await grown(1)
   const { scaling } = cluster.node(2).admin
   assert.ok((await cluster.settle(scaling.removeNode(1))).ok)
@@ -158,7 +158,7 @@ test('a node that joined finds founders that have all moved, through --join', as
   assert.deepEqual(cluster.node(4).readiness(), { ready: true })
 })
 
-test("a member on the directory of its cluster's predecessor stops nobody, and serves nothing", async () => {
+test('a member that starts on the directory of an earlier cluster stops no other node, and serves nothing', async () => {
   const { cluster } = await grown(3)
   for (const host of cluster.up) cluster.kill(host)
   wipe(cluster, 1, 2)

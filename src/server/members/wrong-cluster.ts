@@ -10,7 +10,7 @@ import { readFileIfThere, writeFileWhole } from '../../storage/files.ts'
 
 export const WRONG_CLUSTER_FILE = 'wrong-cluster.txt'
 
-/** The data directory was found to be of another cluster than the one that expects this node. Starting it again can't help. */
+/** The data directory belongs to a different cluster than the one that expects this node. Restarting cannot help. */
 export class WrongClusterError extends Error {
   override readonly name = 'WrongClusterError'
 }
@@ -33,7 +33,7 @@ export class WrongClusterStop {
     this.#dataDir = dataDir
   }
 
-  /** Ends the process, also if the reason can't be stored. */
+  /** Ends the process, even if the reason cannot be stored. */
   stop(own: MemberList, { list: other, caller }: OtherCluster): void {
     if (this.#isStopping) return
     this.#isStopping = true

@@ -1,4 +1,4 @@
-// Test support: a simulated cluster that is backed up into a store which fails when it is told to, and what clients were told of it.
+// Test support: a simulated cluster with a backup, a store that fails on demand, and a list of acknowledged records.
 
 import assert from 'node:assert/strict'
 import { Metrics } from '../../base/metrics/registry.ts'
@@ -27,7 +27,7 @@ interface Acknowledged {
   readonly partition: number
   readonly offset: number
   readonly value: string
-  /** When the client heard of it. */
+  /** When the client received the acknowledgement. */
   readonly atMs: number
 }
 
@@ -38,7 +38,7 @@ export class BackedUp {
   readonly store: FailingStore
   readonly #env: Env
   readonly #metadata: MetadataSource
-  /** By topic id: when that began. */
+  /** When each topic's deletion began, by topic id. */
   readonly #deletedMs = new Map<string, number>()
 
   private constructor(cluster: SimCluster) {
@@ -54,7 +54,7 @@ export class BackedUp {
     return backedUp
   }
 
-  /** A process of its own. */
+  /** Creates a backup run, as a separate process would. */
   backup(options: Partial<BackupOptions> = {}): BackupRun {
     return new BackupRun({
       env: this.#env,
@@ -74,7 +74,7 @@ export class BackedUp {
     return this.cluster.client(this.#env)
   }
 
-  /** By the clock of the backup. */
+  /** The time on the backup's clock. */
   get nowMs(): number {
     return this.#env.clock.nowMs()
   }
@@ -91,7 +91,7 @@ export class BackedUp {
     return OpenBackup.open(this.store, { backup: 'test', atMs })
   }
 
-  /** Sends records, one after the other, until it is told to stop; resolves when the last is settled. */
+  /** Sends records sequentially until `isOver` returns true. Resolves when the last one has settled. */
   async produce(topic: string, partitions: number, isOver: () => boolean): Promise<void> {
     const client = this.client()
     const producer = new Producer(client, { lingerMs: 0, autoCreateTopics: false })
@@ -113,7 +113,7 @@ export class BackedUp {
     client.close()
   }
 
-  /** What the backup says that it has, and does not have with its offset and value; but for topics that were being deleted. */
+  /** Returns the acknowledged records that the backup claims to cover but lacks or has wrong. Ignores topics that were being deleted. */
   async missing(backup: OpenBackup): Promise<readonly Acknowledged[]> {
     const found = await valuesIn(this.store, backup)
     const wanted = this.acknowledged.filter(
@@ -123,7 +123,7 @@ export class BackedUp {
   }
 }
 
-/** What the HTTP API of the first node that knows a controller would answer. */
+/** A metadata source that acts like the HTTP API of the first node that knows a controller. */
 export function metadataSourceOf(cluster: {
   readonly up: readonly number[]
   node(id: number): Pick<Chronik, 'admin'>
@@ -178,7 +178,7 @@ export class FailingStore implements ObjectStore {
     this.#check()
     this.puts += 1
     await this.#store.put(...args)
-    // The object is there, and nobody is told.
+    // This failure loses the response after the object was stored.
     this.#check()
   }
 

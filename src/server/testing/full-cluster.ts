@@ -15,7 +15,7 @@ export type Remedy = (typeof REMEDIES)[number]
 
 /** Writes must resume within this time after a remedy. */
 export const RESUME_MS_MAX = 30_000
-/** Its records must all be there in the end. */
+/** The topic whose records must all survive. */
 const KEPT_TOPIC = 'kept'
 const FILL_PARTITIONS = 3
 const GROUP = 'readers'
@@ -24,9 +24,9 @@ export interface FullClusterOptions {
   readonly client: Cluster
   readonly recordBytes: number
   readonly segmentBytes: number
-  /** After which the producers that fill the disks give up. */
+  /** The time after which the producers that fill the disks give up. */
   readonly deliveryTimeoutMs: number
-  /** What only the machines' owner can do, on every node. */
+  /** Applies a remedy that needs access to the machines, on every node. */
   readonly onMachines: (remedy: 'remove damaged.1' | 'enlarge') => Promise<void>
   /** Whether a majority of the nodes reports a full disk. */
   readonly isFull: () => Promise<boolean>
@@ -47,7 +47,7 @@ export class FullCluster {
     return `fill-${this.#fills}`
   }
 
-  /** Produces to a new topic until the cluster refuses. */
+  /** Produces to a new topic until the cluster rejects writes. */
   async fill(): Promise<void> {
     const { client, segmentBytes } = this.#options
     if (this.#fills++ === 0) await createTopic(client, { name: KEPT_TOPIC, partitions: 1 })
@@ -58,7 +58,7 @@ export class FullCluster {
     await this.topUp()
   }
 
-  /** Produces until the cluster refuses, unless it does already: a node that was just full may accept a little after a restart. */
+  /** Produces until the disks are full, if they are not already. A full node may accept a little more after a restart. */
   async topUp(): Promise<void> {
     const { client, recordBytes, isFull, deliveryTimeoutMs } = this.#options
     const topic = this.#topic
@@ -75,7 +75,7 @@ export class FullCluster {
     producer.abort()
   }
 
-  /** Consumers must be able to go on while producers are refused. */
+  /** Consumers must be able to commit while produce requests are rejected. */
   async commitOffset(): Promise<void> {
     const { client } = this.#options
     const offsets = [{ topic: KEPT_TOPIC, partition: 0, offset: this.#kept.size }]

@@ -58,7 +58,7 @@ export interface DumpedRecord {
   readonly key: string | null
   /** `marker` for a control record. */
   readonly value: string | null
-  /** Of its batch. */
+  /** The CRC of the record's batch. */
   readonly crc: number
 }
 
@@ -117,7 +117,7 @@ export function dumpLog(
   })
 }
 
-/** Writes one batch, in which a value's first character is its key. Returns its offset. Throws KafkaError, RequestError. */
+/** Writes one batch and returns its offset. Each value's first character is its key. Throws KafkaError or RequestError. */
 export function writeBatch(
   client: Cluster,
   place: TopicPartition,
@@ -186,7 +186,7 @@ export class LinkedClusters {
     this.to = destination.client(env)
   }
 
-  /** Single nodes by default. */
+  /** Both clusters have a single node by default. */
   static async start(ofSource: SimClusterOptions = {}, ofDestination: SimClusterOptions = {}): Promise<LinkedClusters> {
     const start = (options: SimClusterOptions) =>
       SimCluster.start({ nodes: 1, ...options, config: { ...SMALL_INTERNAL_TOPICS, ...options.config } })
@@ -197,7 +197,7 @@ export class LinkedClusters {
 
   readonly settle = <T>(promise: Promise<T>): Promise<T> => this.source.settle(promise, 90_000)
 
-  /** The options of a new process. */
+  /** Boots a new simulated link process and returns its options. */
   process(overrides: Partial<PromoteOptions> = {}) {
     const host = this.source.simulation.host(`link-${++this.#processes}`)
     const env = host.boot()

@@ -1,10 +1,10 @@
-// Test support: nodes that lose their disks, and an operator who accepts what is lost with them.
+// Test support: replaces lost disks, and accepts the resulting data loss as an operator would.
 
 import assert from 'node:assert/strict'
 import type { Losses } from '../../admin/loss-admin.ts'
 import type { SimCluster } from './sim-cluster.ts'
 
-/** The nodes end, and come with empty disks and the names of the lost ones. */
+/** Kills the nodes, wipes their disks, and sets `--lost-directory` for their next start. */
 export async function replaceDisks(cluster: SimCluster, ...ids: readonly number[]): Promise<void> {
   for (const id of ids) {
     cluster.kill(id)
@@ -17,11 +17,11 @@ export async function replaceDisks(cluster: SimCluster, ...ids: readonly number[
   }
 }
 
-/** Undefined: the node waits for the controller. */
+/** Resolves with undefined while the node waits for the controller. */
 export const lossesOf = (cluster: SimCluster, id: number): Promise<Losses | undefined> =>
   cluster.settle(cluster.node(id).losses.losses(), 20_000)
 
-/** As an operator does: until nothing waits any more. */
+/** Accepts losses repeatedly, as an operator would, until none are left. */
 export async function acceptAll(cluster: SimCluster, id: number): Promise<string[]> {
   const accepted: string[] = []
   let found: Losses | undefined

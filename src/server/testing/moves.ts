@@ -12,7 +12,7 @@ export class Moves {
   readonly #metadata = new Map<number, MetadataView>()
   readonly #groups = new Map<string, ObservedGroup>()
 
-  /** To be created before the hosts boot. */
+  /** Must be created before the hosts boot. */
   constructor(sim: SimCluster, hosts: readonly number[] = sim.ids) {
     this.sim = sim
     for (const id of hosts) {
@@ -25,7 +25,7 @@ export class Moves {
     }
   }
 
-  /** Of the first running node. */
+  /** The metadata of the first running node. */
   get metadata(): MetadataView {
     return this.metadataOf(this.sim.up[0]!)
   }
@@ -42,7 +42,7 @@ export class Moves {
     return this.#groups.get(`${node} ${id}`)
   }
 
-  /** Of every partition of the topic. Null cancels. */
+  /** Starts reassigning every partition of the topic. Null cancels. */
   async begin(topic: string, replicas: readonly number[] | null): Promise<void> {
     const { partitions } = this.metadata.image.topics.get(topic)!
     const asked = partitions.map(({ index }) => ({ topic, partition: index, replicas }))
@@ -51,7 +51,7 @@ export class Moves {
     }
   }
 
-  /** Returns how long it took, in ms. */
+  /** Waits until all reassignments have ended. Returns the elapsed time in ms. */
   finished(withinMs = 30_000): Promise<number> {
     const isOver = (id: number): boolean => this.#metadata.get(id)!.image.reassignments.size === 0
     return this.sim.until('the moves end', () => this.sim.up.every(isOver), withinMs)

@@ -21,7 +21,7 @@ export class RegistryClient {
     this.#requester = { principal, clientHost: '127.0.0.1', listener: 'HTTP', via: 'http' }
   }
 
-  /** `line` is a method and a path with its query. The caller lets the time pass. */
+  /** `line` is a method and a path with its query. The caller must advance the simulated time. */
   async begin(line: string, body?: unknown): Promise<RegistryAnswer> {
     const [method = '', path = '', query = ''] = line.split(/[ ?]/)
     const request = { method, path, query, body: body === undefined ? '' : JSON.stringify(body) }

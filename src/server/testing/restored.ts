@@ -1,4 +1,4 @@
-// Test support: what is in the logs of a simulated cluster, and a backup that another one is filled from.
+// Test support: restores a backup into a simulated cluster, and reads logs back for comparison.
 
 import { crc32c } from '../../base/crc32c.ts'
 import { listAll } from '../../backup/lists.ts'
@@ -18,7 +18,7 @@ import { RestoreRun } from '../../restore/restore-run.ts'
 import type { BackedUp } from './backed-up.ts'
 import type { SimCluster } from './sim-cluster.ts'
 
-/** The backup as it is, outside the world in which it was made. */
+/** Copies the backup into memory, so that it can be used outside its simulation. */
 export async function copyOf({ cluster, store }: BackedUp): Promise<MemoryStore> {
   return cluster.settle(copied(store))
 }
@@ -49,7 +49,7 @@ class SlowStore extends MemoryStore {
   }
 }
 
-/** A process of its own, in place of the last one. */
+/** Starts a new restore process, killing the previous one. */
 export async function restoreOf(
   cluster: SimCluster,
   copy: MemoryStore,
@@ -69,11 +69,11 @@ export async function restoreOf(
 export interface ReadLog {
   readonly logStart: number
   readonly end: number
-  /** Those that have a record or a producer: first and last offset, length, and their checksum once the producer id is retired. */
+  /** The non-filler batches: first and last offset, length, and the checksum after the producer id is retired. */
   readonly batches: readonly string[]
 }
 
-/** As a consumer would get it. */
+/** Reads the log as a consumer would. */
 export async function readLog(client: Cluster, topic: string, partition = 0): Promise<ReadLog> {
   const places = (['beginning', 'end'] as const).map((at) => ({ topic, partition, at }))
   const [first, last] = [await findOffsets(client, places.slice(0, 1)), await findOffsets(client, places.slice(1))]

@@ -1,4 +1,4 @@
-// Test support: a cluster of whole nodes in the simulated world, and clients beside it.
+// Test support: a simulated cluster of full nodes, and clients for it.
 
 import assert from 'node:assert/strict'
 import type { PartitionView } from '../../admin/cluster-admin.ts'
@@ -15,7 +15,7 @@ import type { ChronikOptions, ListenerOptions } from '../options.ts'
 
 const KAFKA_PORT = 9092
 const RAFT_PORT = 9192
-/** Of the listener that asks for a login. */
+/** The port of the SASL listener. */
 export const LOGIN_PORT = 9093
 
 const LOGIN_LISTENER: Omit<ListenerOptions, 'host'> = {
@@ -35,11 +35,11 @@ export interface SimClusterOptions {
   readonly seed?: number
   readonly nodes?: number
   readonly config?: Readonly<Record<string, string>>
-  /** There is a second listener, where clients log in. */
+  /** Adds a second listener that requires SASL authentication. */
   readonly asksForLogin?: boolean
-  /** Told each line that a node logs. */
+  /** Called with each line that a node logs. */
   readonly log?: (line: string) => void
-  /** An existing world to run in, beside other clusters; `seed` and `log` are then ignored. */
+  /** An existing simulation to share with other clusters. `seed` and `log` are then ignored. */
   readonly simulation?: Simulation
   /** The hosts are named `<hostPrefix>-<node id>`; `node` by default. */
   readonly hostPrefix?: string
@@ -59,13 +59,13 @@ export class SimCluster {
   readonly #bounds: SimClusterOptions['bounds']
   readonly #nodes = new Map<number, Chronik>()
   readonly #network
-  /** Directories that are lost for good, by node: it is started with that. */
+  /** The `--lost-directory` value that each node starts with. */
   readonly lostDirectories = new Map<number, string>()
-  /** Configs of one node alone, from its next start on. */
+  /** Per-node configs, which apply from the node's next start. */
   readonly configs = new Map<number, Readonly<Record<string, string>>>()
   /** Racks, by node. */
   readonly racks = new Map<number, string>()
-  /** Levels of formats that a node takes itself to know, by node; where one is missing, this build's. */
+  /** The feature levels that each node supports. Defaults to this build's. */
   readonly levels = new Map<number, LevelRange>()
   /** Options that replace the usual ones of a host, from its next start on. `cluster: undefined` makes it standalone. */
   readonly options = new Map<number, OwnOptions>()
@@ -103,7 +103,7 @@ export class SimCluster {
     return cluster
   }
 
-  /** No node runs yet. */
+  /** Creates the cluster without starting any node. */
   static off(options: SimClusterOptions = {}): SimCluster {
     return new SimCluster(options)
   }
@@ -112,7 +112,7 @@ export class SimCluster {
     await this.settle(this.begin(...ids), 20_000)
   }
 
-  /** As `boot`, but the caller lets the time pass; a node that is killed before it serves stays unsettled. */
+  /** Like `boot`, but the caller must advance the time. The promise never settles if a node is killed before it serves. */
   async begin(...ids: readonly number[]): Promise<void> {
     await Promise.all(ids.map(async (id) => this.#nodes.set(id, await this.#start(id))))
   }
@@ -184,7 +184,7 @@ export class SimCluster {
     return `${this.#hostPrefix}-${id}`
   }
 
-  /** Why the node does not start. */
+  /** Tries to start the node, and resolves with the reason why it fails. */
   refusal(id: number): Promise<string> {
     const refused = this.begin(id).then(
       () => 'it started',
@@ -223,12 +223,12 @@ export class SimCluster {
     return this.simulation.settle(promise, { withinMs })
   }
 
-  /** Lets the time pass. */
+  /** Advances the simulated time. */
   async pass(ms: number): Promise<void> {
     await this.simulation.run({ untilMs: this.simulation.nowMs + ms })
   }
 
-  /** Lets the time pass until it holds; returns how long that took, in ms. */
+  /** Advances the simulated time until `holds` returns true. Returns the elapsed time in ms. */
   async until(what: string, holds: () => boolean, withinMs = 10_000): Promise<number> {
     const sinceMs = this.simulation.nowMs
     const end = await this.simulation.run({ untilMs: sinceMs + withinMs, until: holds })
@@ -236,7 +236,7 @@ export class SimCluster {
     return this.simulation.nowMs - sinceMs
   }
 
-  /** A client of the cluster, as programs have one. */
+  /** A regular client that bootstraps from all nodes. */
   client(
     env: Env = this.simulation.host('program').boot(),
     options: { readonly requestTimeoutMs?: number } = {},
@@ -248,7 +248,7 @@ export class SimCluster {
     return new Cluster(env, { bootstrap, ...options })
   }
 
-  /** A client of one node. */
+  /** A raw client connected to one node. */
   connect(id: number, clientId = 'test'): Promise<RawClient> {
     const at = { host: this.#nameOf(id), clientId }
     return this.settle(RawClient.connect(this.#network, KAFKA_PORT, at))
@@ -296,14 +296,14 @@ export class SimCluster {
     )
   }
 
-  /** As the node sees it. */
+  /** The partition as node `id` sees it. */
   partition(id: number, topic: string, index = 0): PartitionView {
     const view = this.node(id).admin.partitionsOf(topic)[index]
     assert.ok(view !== undefined, `node ${id} knows no ${topic}-${index}`)
     return view
   }
 
-  /** What all running nodes say of who leads; undefined: they differ, or nobody does. */
+  /** The leader that all running nodes agree on, or undefined if they disagree or there is none. */
   leaderOf(topic: string, index = 0): number | undefined {
     const said = new Set(this.up.map((id) => this.partition(id, topic, index).leader))
     const [leader] = said

@@ -14,7 +14,7 @@ import { SimCluster } from './sim-cluster.ts'
 
 /** The lease is renewed every 500 ms. */
 const PACE = { ...TIER_PACE, lookMs: 200, restMs: 500, outageMs: 1000, deletionMs: 2000, cleanMs: 1000 }
-/** In this time everything is uploaded, released and deleted that is going to be. */
+/** Long enough for all pending uploads, local deletions and remote deletions to finish. */
 export const SETTLED_MS = 6000
 const VALUE = Buffer.alloc(3000, 'x')
 
@@ -23,7 +23,7 @@ export class TieredWorld {
   readonly simulation = new Simulation(1, { log: (line) => void this.lines.push(line) })
   readonly s3 = new SimS3(this.simulation)
 
-  /** None of its nodes runs yet. */
+  /** Creates a cluster without starting any node. */
   cluster(hostPrefix: string, nodes: number): TieredCluster {
     const config = { ...SIM_S3_CONFIGS, 'log.retention.check.interval.ms': '200' }
     const { simulation } = this
@@ -31,7 +31,7 @@ export class TieredWorld {
     return new TieredCluster(SimCluster.off({ simulation, hostPrefix, nodes, config, bounds }))
   }
 
-  /** Without the lease's markers. */
+  /** The keys in the bucket, excluding the lease markers. */
   get objects(): string[] {
     return [...this.s3.server.objects.keys()].filter((key) => key.includes('/topics/')).toSorted()
   }
@@ -52,7 +52,7 @@ export class TieredCluster {
     for (const id of this.sim.up) this.sim.kill(id)
   }
 
-  /** Starts it, and tiers the records 0 to `records` - 1, one to a segment. */
+  /** Starts the cluster and tiers records 0 to `records` - 1, one per segment. */
   async begin(records: number, configs: Readonly<Record<string, string>> = {}): Promise<this> {
     await this.boot()
     await this.sim.create('t', {
@@ -68,7 +68,7 @@ export class TieredCluster {
     return this
   }
 
-  /** `aheadMs`: of the producer's clock. */
+  /** `aheadMs` is how far the producer's clock is ahead. */
   async write(records: number, aheadMs = 0): Promise<void> {
     const client = await this.#leader()
     for (let i = 0; i < records; i++) {
@@ -104,7 +104,7 @@ export class TieredCluster {
     return this.sim.settle(this.sim.node(1).tiers!.check(remove))
   }
 
-  /** The metric of each running node. */
+  /** The value of `chronik_remote_fenced` on each running node. */
   get fenced(): unknown[] {
     return this.sim.up.map((id) => {
       const families = this.sim.node(id).metrics.families()
@@ -113,12 +113,12 @@ export class TieredCluster {
     })
   }
 
-  /** Of node 1's disk. */
+  /** The first offset on node 1's disk. */
   get localStart(): number {
     return this.localStartOn(1)
   }
 
-  /** Infinity: no segment is left. */
+  /** Returns Infinity if no segment is left. */
   localStartOn(id: number): number {
     const files = this.sim.host(id).files.files()
     const first = files.find(({ path }) => /\/t-0[^/]*\/\d+\.log$/.test(path))

@@ -17,7 +17,7 @@ export const SMALL_INTERNAL_TOPICS = {
   'share.coordinator.state.topic.num.partitions': '1',
 }
 
-/** Its transactions do not time out within a test. */
+/** Returns an initialized producer whose transactions do not time out within a test. */
 export async function initialized(
   client: Cluster,
   transactionalId: string,
@@ -35,7 +35,7 @@ export async function initialized(
 
 export interface ScriptedTransaction {
   readonly topic: string
-  /** A batch each, in partition 0. */
+  /** Each value is sent to partition 0 in its own batch. */
   readonly values: readonly string[]
   readonly end: 'commit' | 'abort' | 'open'
   /** Values are padded to this length. */
@@ -77,7 +77,7 @@ export async function valuesOf(
   return values
 }
 
-/** Joins a share group, and leaves it after `count` records. Those that `accepts` turns down are released by leaving. */
+/** Joins a share group, and leaves it after `count` records. Leaving releases the records that `accepts` rejects. */
 export async function workOn(
   client: Cluster,
   group: { readonly groupId: string; readonly topics: readonly string[] },

@@ -15,30 +15,30 @@ export interface DeadLetterRequest {
   /** Ascending; at least one. */
   readonly ranges: readonly DeliveryRange[]
   readonly copiesRecords: boolean
-  /** A record that does not fit alone gets a dead letter without its key and value. */
+  /** The maximum batch size. A record that exceeds it on its own gets a dead letter without its key and value. */
   readonly batchBytesMax: number
   readonly nowMs: number
 }
 
 export interface DeadLetterBatch {
   readonly batch: Uint8Array
-  /** It has a dead letter for each offset of the ranges up to this one. */
+  /** The batch has a dead letter for every requested offset up to and including this one. */
   readonly lastOffset: number
 }
 
 type Content = Pick<NewRecord, 'key' | 'value'>
 
-/** A batch that has reached this size takes no further record. It is also the size of the read. */
+/** A batch is closed once it reaches this size. The source partition is read in units of the same size. */
 const BATCH_BYTES_TARGET = 256 * 1024
 const NO_CONTENT: Content = { key: null, value: null }
 const utf8 = new TextEncoder()
 
-/** Covers as many offsets as fit, at least one. Returns text where the records can't be read now. */
+/** Builds a batch for as many offsets as fit, and at least one. Returns an error message if the records can't be read now. */
 export async function buildDeadLetters(request: DeadLetterRequest): Promise<DeadLetterBatch | string> {
   const { source, ranges } = request
   const from = ranges[0]!.firstOffset
   if (!request.copiesRecords) return build(request, new Map(), Infinity)
-  // Retention has deleted them.
+  // Retention has deleted these records, so their dead letters have no key or value.
   if (from < source.logStartOffset) return build(request, new Map(), source.logStartOffset)
   const local = await source.read(from, BATCH_BYTES_TARGET, false)
   const { errorCode, records } = (await local.readRemote?.()) ?? local
@@ -52,7 +52,7 @@ export async function buildDeadLetters(request: DeadLetterRequest): Promise<Dead
   }
 }
 
-/** By offset. A record that compaction has removed, or that can't be decoded, is missing. */
+/** Returns keys and values by offset, omitting records that were compacted away or can't be decoded. */
 function contentsOf({ chunks }: StoredBytes, ranges: readonly DeliveryRange[]): Map<number, Content> {
   const contents = new Map<number, Content>()
   let next = 0
@@ -69,7 +69,7 @@ function contentsOf({ chunks }: StoredBytes, ranges: readonly DeliveryRange[]): 
           if (isWanted(record.offset, record.offset)) contents.set(record.offset, record)
         }
       } catch (error) {
-        // The read has checked the CRC, so this is a copied batch that no later attempt could decode.
+        // The read has checked the CRC, so this batch was copied in malformed and a retry would not help.
         if (!(error instanceof BadBatchError)) throw error
       }
     }
@@ -94,7 +94,7 @@ function build(request: DeadLetterRequest, contents: ReadonlyMap<number, Content
   return { batch: builder.build(), lastOffset }
 }
 
-/** Names and texts are Kafka's, since consumers of dead letters match on them. */
+/** Header names and messages match Kafka's, because consumers of dead letters match on them. */
 function headersOf({ id, source }: DeadLetterRequest, { delivery }: DeliveryRange, offset: number) {
   const headers = {
     '__dlq.errors.topic': source.topic,

@@ -8,7 +8,7 @@ import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { ShareLeaderCalls } from '../leader-calls.ts'
 import type { ShareCluster, ShareOutcome, SharePartitionId, ShareTopic } from '../ports.ts'
 
-/** Bounds the memory of batches of dead letters, and the RPCs that carry them. */
+/** Limits the memory used by dead-letter batches, and the number of RPCs that carry them. */
 const CONCURRENT_WRITES_MAX = 8
 const LOG_INTERVAL_MS = 60_000
 
@@ -24,7 +24,7 @@ export class DeadLetterTopics {
     this.#log = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
   }
 
-  /** The topic, which is created if that is allowed; or why it takes no dead letters. */
+  /** Returns the dead-letter topic, auto-creating it if allowed, or an error message if it can't be used. */
   async resolve(name: string): Promise<ShareTopic | string> {
     const configs = this.#cluster.brokerConfigs()
     const prefix = configs['errors.deadletterqueue.topic.name.prefix']
@@ -43,7 +43,7 @@ export class DeadLetterTopics {
     return topic
   }
 
-  /** Runs the building and the append of one batch, when it is its turn. */
+  /** Runs `write`, which builds and appends one batch, within the concurrency limit. */
   async inTurn<T>(write: () => Promise<T>): Promise<T> {
     await new Promise<void>((resolve) => this.#writes.run(resolve))
     try {

@@ -25,7 +25,7 @@ export interface DeadLetterWriterOptions {
 }
 
 const BACKOFF = { firstMs: 100, maxMs: 5000 }
-/** A batch travels between nodes on the connection that carries votes. */
+/** Limits the batch size, because batches share the inter-node connection that carries Raft votes. */
 const BATCH_BYTES_MAX = 8 * 1024 * 1024
 
 export class DeadLetterWriter {
@@ -33,7 +33,7 @@ export class DeadLetterWriter {
   #isRunning = false
   #retry: Timer | undefined
   #failures = 0
-  /** The previous batch outgrew the topic's limit when the topic compressed it. */
+  /** True if the previous batch exceeded the topic's size limit after the topic compressed it. */
   #wasTooLarge = false
   #error: string | null = null
   #closed = false
@@ -51,7 +51,7 @@ export class DeadLetterWriter {
     return this.#error
   }
 
-  /** Does nothing while it runs, or if no record is archiving. */
+  /** Starts writing dead letters. Does nothing if already running, or if no record is archiving. */
   start(): void {
     if (this.#isRunning || this.#closed) return
     const ranges = this.#options.window.archiving()
@@ -75,7 +75,7 @@ export class DeadLetterWriter {
       return onArchived()
     }
     const delayMs = backoffMs(BACKOFF, ++this.#failures)
-    // The first attempts also fail while a leader is elected.
+    // Don't warn about the first failures, which are normal during a leader election.
     if (this.#failures > 3) topics.warn(id, source.topic, error)
     this.#retry = env.timers.after(delayMs, () => {
       this.#isRunning = false
@@ -83,12 +83,12 @@ export class DeadLetterWriter {
     })
   }
 
-  /** Archives some of the ranges, or returns why it could not. */
+  /** Archives some of the ranges. Returns null on success, or an error message. */
   async #attempt(ranges: readonly DeliveryRange[]): Promise<string | null> {
     const { env, id, source, topics, configs, flush } = this.#options
     if ((await flush()) !== ErrorCode.NONE) return 'The share coordinator is not available.'
     const name = configs()['errors.deadletterqueue.topic.name']
-    // A record of the dead-letter topic itself is its own dead letter. Another one would be delivered and fail again, without end.
+    // Records of the dead-letter topic itself get no dead letter, because it would be delivered and fail again in an endless loop.
     if (name === '' || name === source.topic) return this.#archive(ranges, Infinity, false)
     const topic = await topics.resolve(name)
     if (typeof topic === 'string') return topic
@@ -111,7 +111,7 @@ export class DeadLetterWriter {
     })
   }
 
-  /** Only the given ranges: others may have begun archiving in between, and have no dead letter yet. */
+  /** Archives only the given ranges, because other records may have entered ARCHIVING meanwhile and have no dead letter yet. */
   #archive(ranges: readonly DeliveryRange[], upTo: number, hasDeadLetter: boolean): null {
     for (const { firstOffset, lastOffset } of ranges) {
       if (firstOffset > upTo) break

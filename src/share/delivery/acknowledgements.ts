@@ -1,4 +1,4 @@
-// The acknowledgements of one request for one partition: their validation, and their form as spans of one type.
+// Validates one request's acknowledgements for one partition, and splits them into offset spans of a single type.
 
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import { type OffsetSpan, spanSize } from '../state/share-state.ts'
@@ -12,7 +12,7 @@ export interface Acknowledgement extends OffsetSpan {
   readonly type: number
 }
 
-/** Returns what is wrong with them as text. `mayRenew`: the request has `isRenewAck` set. */
+/** Returns the parsed acknowledgements, or an error message. `mayRenew` is the request's `isRenewAck` flag. */
 export function parseAcknowledgements(
   batches: readonly AcknowledgementBatch[],
   mayRenew: boolean,

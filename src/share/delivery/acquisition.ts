@@ -9,21 +9,21 @@ export interface AcquiredOffsets extends OffsetSpan {
 export interface AcquisitionRequest {
   readonly memberId: string
   readonly maxRecords: number
-  /** `maxRecords` is exact. Otherwise a record batch that was begun is acquired to its end. */
+  /** If true, `maxRecords` is a hard limit. Otherwise a record batch is always acquired to its end. */
   readonly isRecordLimit: boolean
-  /** A span of this many records ends at the next batch boundary. */
+  /** An acquired span is closed at the first batch boundary after this many records. */
   readonly batchSize: number
 }
 
-/** The most deliveries that its records may have behind them: too few to be suspect, enough for that, or all but the last. */
+/** Which records may be acquired: only ordinary ones, also suspects (repeatedly failed), or even those on their last attempt. */
 export type AcquisitionScope = 'ordinary' | 'suspects' | 'last-attempt'
 
-/** Whether a record that was delivered `deliveryCount` times goes out alone, because it is archived if it fails again. */
+/** Whether the next delivery is the record's last. Such a record is delivered alone, because another failure archives it. */
 export function isLastAttempt(deliveryCount: number, deliveryLimit: number): boolean {
   return deliveryCount >= deliveryLimit - 1
 }
 
-/** After so many deliveries a record is suspect. One failure is enough only where the next attempt is the last. */
+/** The delivery count from which a record is suspected of crashing its consumer. It is 1 only if the second attempt is the last. */
 function suspectFromOf(deliveryLimit: number): number {
   return Math.min(Math.max(2, Math.ceil(deliveryLimit / 2)), deliveryLimit - 1)
 }
@@ -36,7 +36,7 @@ export class Acquisition {
   #count = 0
   #maxRecords: number
   #isExact: boolean
-  /** Set once it takes records that have failed repeatedly: then it takes only such records. */
+  /** The delivery count of the suspect records that this acquisition is restricted to. Undefined for ordinary records. */
   #isolatedCount: number | undefined
 
   constructor(request: AcquisitionRequest, scope: AcquisitionScope = 'last-attempt') {
@@ -51,12 +51,12 @@ export class Acquisition {
     return this.#count
   }
 
-  /** No further record batch is begun. */
+  /** True once no further record batch may be started. */
   get isFull(): boolean {
     return this.#count >= this.#maxRecords
   }
 
-  /** It has records that have failed repeatedly, so its response must carry no others. */
+  /** True if it holds repeatedly failed records, in which case the response must carry no others. */
   get isIsolated(): boolean {
     return this.#count > 0 && this.#isolatedCount !== undefined
   }
@@ -67,9 +67,9 @@ export class Acquisition {
   }
 
   /**
-   * How many of `size` available records it takes, which were delivered `deliveryCount` times. As in Kafka, records that have used half
-   * of their attempts go out apart from others and in ever smaller portions, and alone on their last attempt. So a record that crashes
-   * its consumer does not take its neighbours with it.
+   * Returns how many of `size` available records with this `deliveryCount` may be acquired. As in Kafka, records that have used half
+   * of their attempts are delivered separately, in ever smaller portions, and alone on their last attempt. That way, a record that
+   * crashes its consumer does not get its neighbours archived too.
    */
   allowance(size: number, deliveryCount: number, deliveryLimit: number): number {
     const suspectFrom = suspectFromOf(deliveryLimit)
@@ -83,7 +83,7 @@ export class Acquisition {
     }
     const isolated = deliveryCount >= suspectFrom ? deliveryCount : undefined
     if (isolated !== this.#isolatedCount) {
-      // The next fetch begins with them.
+      // Stop here, so that the next fetch starts with these records.
       this.#maxRecords = 0
       return 0
     }

@@ -9,10 +9,10 @@ import type { StoredBytes } from '../../storage/store.ts'
 import type { SourceRead } from '../ports.ts'
 import type { OffsetSpan } from '../state/share-state.ts'
 
-/** A record batch, with the offsets without records that precede it. */
+/** A record batch, together with any offset gap that precedes it. */
 export interface OfferedBatch extends OffsetSpan {
   readonly read: CachedRead
-  /** Where it has records to deliver. Empty for markers, aborted batches and fillers. */
+  /** The offsets that hold deliverable records. Empty for markers, aborted batches and fillers. */
   readonly spans: readonly OffsetSpan[]
   readonly chunk: Uint8Array
   readonly at: number
@@ -82,7 +82,7 @@ export class CachedRead {
   }
 }
 
-/** Only a batch that compaction has thinned out is decoded. */
+/** Returns the offset spans that hold records. Decodes the batch only if compaction has removed some of them. */
 function recordSpans(chunk: Uint8Array, at: number): OffsetSpan[] {
   const firstOffset = header.baseOffsetAt(chunk, at)
   const lastOffset = header.lastOffsetAt(chunk, at)
@@ -104,7 +104,7 @@ function recordSpans(chunk: Uint8Array, at: number): OffsetSpan[] {
   }
 }
 
-/** As a `read_committed` consumer filters them. The result must be called with each batch, in order. */
+/** Returns a test for aborted batches, as a `read_committed` consumer applies it. It must be called for every batch, in order. */
 function abortedBatchFilter(aborted: SourceRead['aborted']): (chunk: Uint8Array, at: number) => boolean {
   const ahead = aborted.toSorted((a, b) => b.firstOffset - a.firstOffset)
   const producers = new Set<number>()
@@ -144,7 +144,7 @@ export class DeliveredBatches {
     this.#bytes += bytes
   }
 
-  /** Once nobody reads the chunks any more. */
+  /** Releases the underlying reads. Call it only when nothing uses the chunks any more. */
   release(): void {
     for (const read of this.#reads.splice(0)) read.release()
   }

@@ -9,11 +9,11 @@ export interface RecordDelivery {
   readonly state: number
   /** How often the records were acquired. */
   readonly count: number
-  /** The holder of the lock; empty unless acquired. */
+  /** The member that holds the lock; empty unless the records are acquired. */
   readonly memberId: string
-  /** Monotonic: when the lock expires, or the back-off of an available record ends. 0: neither applies. */
+  /** When the lock expires or an available record's back-off ends, on the monotonic clock. 0 if neither applies. */
   readonly dueMs: number
-  /** Archiving because a consumer rejected them, not because they ran out of attempts. */
+  /** True if the records are archiving because a consumer rejected them, and not because they ran out of attempts. */
   readonly isRejected: boolean
 }
 
@@ -29,11 +29,11 @@ export const UNDELIVERED: RecordDelivery = {
   isRejected: false,
 }
 
-/** Above every offset of a log. */
+/** A sentinel that is greater than any log offset. */
 export const OPEN_END = Number.MAX_SAFE_INTEGER
 
 export class DeliveryRanges {
-  /** Contiguous, never empty; neighbours differ. */
+  /** Invariant: the list is contiguous and never empty, and adjacent ranges differ in state. */
   readonly #ranges: DeliveryRange[]
   #unfinishedCount = 0
 
@@ -64,7 +64,7 @@ export class DeliveryRanges {
     return undefined
   }
 
-  /** Replaces the delivery of each part of the span for which `change` returns one. Then the start offset passes what is done. */
+  /** Sets each part of the span to the state that `change` returns, if any, then advances the start offset past finished records. */
   update(span: OffsetSpan, change: (part: DeliveryRange) => RecordDelivery | undefined): void {
     const ranges = this.#ranges
     for (let at = span.firstOffset; at <= span.lastOffset;) {
@@ -98,13 +98,13 @@ export class DeliveryRanges {
     ranges.splice(from, Math.min(ranges.length, i + 2) - from, ...pieces)
   }
 
-  /** Of the first range that ends at or above the offset. */
+  /** Returns the index of the first range that ends at or above the offset. */
   #indexOf(offset: number): number {
     return partitionPoint(this.#ranges.length - 1, (i) => this.#ranges[i]!.lastOffset < offset)
   }
 }
 
-/** The transitions that `delivery-window.ts` draws. An undelivered offset may take any state when stored state is loaded. */
+/** Asserts the transitions shown in `delivery-window.ts`. An undelivered offset may take any state when stored state is loaded. */
 function assertTransition(from: RecordDelivery, to: RecordDelivery): void {
   const { AVAILABLE, ACQUIRED, ARCHIVING, ARCHIVED } = DeliveryState
   assert(!isDeliveryDone(from.state), 'a finished record changes its state')
@@ -134,7 +134,7 @@ function pushJoined(pieces: DeliveryRange[], range: DeliveryRange): void {
   else pieces[pieces.length - 1] = { ...last, lastOffset: range.lastOffset }
 }
 
-/** Nothing depends on how a finished record ended. */
+/** Whether two ranges can be merged. Finished records always can, because nothing depends on how they finished. */
 function isAlike(a: RecordDelivery, b: RecordDelivery): boolean {
   if (isDeliveryDone(a.state)) return isDeliveryDone(b.state)
   return (

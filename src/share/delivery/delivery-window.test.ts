@@ -22,7 +22,7 @@ const EMPTY: DeliveryProgress = { startOffset: 0, stateBatches: [], totals: NO_D
 const at = (ms: number) => ({ monotonicMs: ms, wallMs: 1_000_000 + ms })
 const windowOf = (rules: Partial<DeliveryRules> = {}) => new DeliveryWindow(EMPTY, { ...RULES, ...rules }, at(0))
 
-/** From a log of `end` records in batches of ten. */
+/** Acquires from a log of `end` records in batches of ten. */
 function acquire(
   window: DeliveryWindow,
   end: number,
@@ -58,7 +58,7 @@ test('the lock limit counts unfinished records, and does not stop redeliveries',
   assert.equal(window.startOffset, 0)
 })
 
-test('the acknowledgements of a request fail together', () => {
+test('the acknowledgements of a request fail atomically', () => {
   const window = windowOf()
   acquire(window, 10)
   acquire(window, 20, { memberId: 'other' })
@@ -104,7 +104,7 @@ test('a record that crashes its consumer is archived alone', () => {
   assert.partialDeepStrictEqual(window.takeUpdate(), { startOffset: 40, totals: { archived: 1 } })
 })
 
-test('a transition that the state machine lacks fails an assertion', () => {
+test('an illegal state transition fails an assertion', () => {
   const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING } = DeliveryState
   const held = { ...UNDELIVERED, state: ACQUIRED, count: 1, memberId: 'm', dueMs: 9 }
   const released = { ...UNDELIVERED, count: 1 }
@@ -126,7 +126,7 @@ test('a transition that the state machine lacks fails an assertion', () => {
   }
 })
 
-test('the back-off doubles up to its maximum, and survives the leader', () => {
+test('the back-off doubles up to its maximum, and survives a leader change', () => {
   const rules = { ...RULES, backoffMs: 100, backoffMaxMs: 300 }
   const window = windowOf(rules)
   let ms = 0
@@ -143,7 +143,7 @@ test('the back-off doubles up to its maximum, and survives the leader', () => {
   assert.deepEqual([dueAt(at(550).wallMs), dueAt(0), dueAt(at(600).wallMs)], [55, 305, Infinity])
 })
 
-test('an archiving record holds the start offset, even below the log start', () => {
+test('an archiving record holds back the start offset, even below the log start offset', () => {
   const window = windowOf({ hasDeadLetterTopic: true })
   acquire(window, 1)
   acknowledge(window, [0, 0, REJECT])
@@ -156,7 +156,7 @@ test('an archiving record holds the start offset, even below the log start', () 
   })
 })
 
-test('updates in any order and repetition restore exactly the records that are unfinished', () => {
+test('reordered and repeated updates restore exactly the unfinished records', () => {
   for (let seed = 1; seed <= 50; seed++) {
     const random = seeded(seed)
     const below = (bound: number): number => Math.floor(random() * bound)

@@ -24,7 +24,7 @@ import { type RecordDelivery, type DeliveryRange, DeliveryRanges, OPEN_END, UNDE
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = DeliveryState
 
-/** From the group's configs. */
+/** Delivery settings, derived from the group's configs. */
 export interface DeliveryRules {
   readonly lockMs: number
   readonly deliveryLimit: number
@@ -32,12 +32,12 @@ export interface DeliveryRules {
   readonly locksMax: number
   readonly mayRenew: boolean
   readonly hasDeadLetterTopic: boolean
-  /** 0: no back-off. */
+  /** The initial redelivery back-off; 0 disables it. */
   readonly backoffMs: number
   readonly backoffMaxMs: number
 }
 
-/** One moment by both clocks. Intervals use the monotonic one; the wall clock only carries a back-off to the next leader. */
+/** The current time on both clocks. Intervals use the monotonic clock; the wall clock only carries a back-off to the next leader. */
 export interface DeliveryTime {
   readonly monotonicMs: number
   readonly wallMs: number
@@ -94,7 +94,7 @@ export class DeliveryWindow {
     return this.#ranges.all.some(({ delivery }) => delivery.memberId === memberId)
   }
 
-  /** The first offset from `from` on that may be acquired, which the log may not have yet; Infinity if there is none. */
+  /** The first acquirable offset at or after `from`, possibly beyond the log end. Infinity if there is none. */
   nextAvailable(from = 0): number {
     const hasRoom = this.#ranges.unfinishedCount < this.rules.locksMax
     const range = this.#ranges.find(from, OPEN_END, (of) => isReady(of) && (hasRoom || of.count > 0))
@@ -107,15 +107,15 @@ export class DeliveryWindow {
     return this.#ranges.find(offset, offset, isLast) !== undefined
   }
 
-  /** The offsets hold nothing to deliver: markers, aborted or compacted records, or what the log start offset has passed. */
+  /** Skips offsets with nothing to deliver: markers, aborted or compacted records, and offsets below the log start offset. */
   skip(span: OffsetSpan): void {
     if (span.lastOffset < this.startOffset) return
     this.#ranges.update(span, (part) => (part.delivery.state === AVAILABLE ? this.#record(part, SKIPPED) : undefined))
   }
 
   /**
-   * Acquires available records of one record batch, whose records are at `spans`. `admit` is asked once, before the first is taken.
-   * Returns whether any was.
+   * Acquires available records from one record batch, whose records are at `spans`. Calls `admit` once, before taking the first
+   * record. Returns whether any record was acquired.
    */
   acquire(acquisition: Acquisition, spans: readonly OffsetSpan[], nowMs: number, admit: () => boolean): boolean {
     const { lockMs, locksMax, deliveryLimit } = this.rules
@@ -148,7 +148,7 @@ export class DeliveryWindow {
     return isBegun
   }
 
-  /** Applies all of them, or none and returns why. As in Kafka, offsets below the start offset are ignored. */
+  /** Applies all acknowledgements, or none and returns an error message. As in Kafka, offsets below the start offset are ignored. */
   acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[], now: DeliveryTime): string | undefined {
     for (const { firstOffset, lastOffset, type } of acknowledgements) {
       if (type === AcknowledgeType.RENEW && !this.rules.mayRenew) {
@@ -178,7 +178,7 @@ export class DeliveryWindow {
     )
   }
 
-  /** Expires locks and ends back-offs. A back-off that the rules have shortened is cut, too. */
+  /** Expires locks and ends back-offs. Also shortens running back-offs if the configured back-off was lowered. */
   tick(now: DeliveryTime): void {
     this.#nextDueMs = Infinity
     this.#ranges.update(EVERYTHING, (part) => {
@@ -197,7 +197,7 @@ export class DeliveryWindow {
     return this.#ranges.all.filter(({ delivery }) => delivery.state === ARCHIVING)
   }
 
-  /** Ends the wait of archiving records. `hasDeadLetter` is false only where the group wants none for them. */
+  /** Moves archiving records to ARCHIVED. `hasDeadLetter` is false only if the group wants no dead letter for them. */
   archive(span: OffsetSpan, hasDeadLetter: boolean): void {
     this.#ranges.update(span, (part) => {
       if (part.delivery.state !== ARCHIVING) return undefined
@@ -231,7 +231,7 @@ export class DeliveryWindow {
     }
   }
 
-  /** The delivery ended without a verdict. */
+  /** Handles a delivery that was neither accepted nor rejected: the record is retried, or given up at the delivery limit. */
   #failed(part: DeliveryRange, now: DeliveryTime): RecordDelivery {
     const { count } = part.delivery
     if (count >= this.rules.deliveryLimit) return this.#givenUp(part, false)
@@ -278,7 +278,7 @@ function isReady({ state, dueMs }: RecordDelivery): boolean {
   return state === AVAILABLE && dueMs === 0
 }
 
-/** Changes in any order, which may overlap, as ascending and disjoint batches. */
+/** Merges unordered, possibly overlapping changes into ascending, disjoint batches. */
 function normalized(changes: readonly StateBatch[], startOffset: number): StateBatch[] {
   if (changes.length <= 1) return mergeStateBatches(changes, [], startOffset)
   const half = changes.length >> 1

@@ -9,7 +9,7 @@ import { SHARE_SUCCESS, type ShareOutcome, type SharePartitionId, type ShareSour
 import type { ShareStateClient } from '../state/state-client.ts'
 import { newStateCommand, type ReportedState, StateCommandKind } from '../state/state-commands.ts'
 
-/** The error code is Kafka's, which clients retry. */
+/** Uses the same error code as Kafka, which clients retry. */
 export const NO_SHARE_STATE: ShareOutcome = {
   errorCode: ErrorCode.UNKNOWN_SERVER_ERROR,
   errorMessage:
@@ -26,7 +26,7 @@ export interface StateLoad {
   readonly nowMs: number
 }
 
-/** Returns the state, or what a fetch is told meanwhile: no error where the consumer only has to wait. */
+/** Returns the state, or else the outcome to report to fetches meanwhile. That is a success if the consumer only has to wait. */
 export async function loadShareState(load: StateLoad): Promise<ReportedState | ShareOutcome> {
   const { id, leaderEpoch, source, client } = load
   // The restore sets the start offset before it releases the topic.
@@ -38,13 +38,13 @@ export async function loadShareState(load: StateLoad): Promise<ReportedState | S
   if (state.startOffset !== UNSET_START_OFFSET) return state
   const startOffset = await chooseStartOffset(load)
   if (startOffset === undefined) return SHARE_SUCCESS
-  // Durable before any delivery. Otherwise the next leader would choose a later "latest", and skip the records in between.
+  // Persist the start offset before any delivery, or the next leader would choose a later "latest" and skip the records in between.
   const fields = { leaderEpoch, stateEpoch: state.stateEpoch, startOffset }
   const { errorCode } = await client.send(newStateCommand(StateCommandKind.WRITE, id, fields))
   return errorCode === ErrorCode.NONE ? { ...state, startOffset } : loadProblem(errorCode)
 }
 
-/** Undefined: the log can't tell now. */
+/** Applies `share.auto.offset.reset`. Returns undefined if the offset can't be determined right now. */
 async function chooseStartOffset({ source, configs, nowMs }: StateLoad): Promise<number | undefined> {
   const reset = parseOffsetReset(configs['share.auto.offset.reset'])
   if ((await source.confirmLeadership()) !== ErrorCode.NONE) return undefined

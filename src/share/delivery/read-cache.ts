@@ -8,7 +8,7 @@ const READ_BYTES_MAX = 1024 * 1024
 
 export class ShareReadCache {
   readonly #bytesMax: number
-  /** Oldest first, each with the function by which its reader forgets it. */
+  /** Cached reads, oldest first, each with the callback that notifies its reader of eviction. */
   readonly #reads = new Map<CachedRead, () => void>()
   #bytes = 0
   #readingBytes = 0
@@ -21,7 +21,7 @@ export class ShareReadCache {
     return this.#bytes
   }
 
-  /** The size of the next read, which shrinks as more partitions have a backlog; undefined: too much is being read. */
+  /** The size for the next read, which shrinks as more partitions have a backlog. Undefined if too many bytes are already being read. */
   get readBytes(): number | undefined {
     if (this.#readingBytes >= this.#bytesMax) return undefined
     const share = Math.floor(this.#bytesMax / (2 * this.#reads.size + 2))
@@ -37,7 +37,7 @@ export class ShareReadCache {
     }
   }
 
-  /** Takes over the caller's hold on the read, and evicts others to make room. */
+  /** Takes over the caller's reference to the read, and evicts older reads to make space. */
   add(read: CachedRead, onRemoved: () => void): void {
     for (const oldest of this.#reads.keys()) {
       if (this.#bytes + read.bytes <= this.#bytesMax) break

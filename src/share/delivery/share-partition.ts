@@ -27,7 +27,7 @@ import type { ShareReadCache } from './read-cache.ts'
 import { ShareReader } from './share-reader.ts'
 import { StateWriter } from './state-writer.ts'
 
-/** What all share partitions of a node have in common. */
+/** The dependencies shared by all share partitions of a node. */
 export interface SharePartitionContext {
   readonly env: Pick<Env, 'clock' | 'timers'>
   readonly cluster: Pick<ShareCluster, 'groupConfigs'>
@@ -38,7 +38,7 @@ export interface SharePartitionContext {
 }
 
 export interface ShareWaiter {
-  /** There are records to acquire, or the share partition has closed. */
+  /** Called when there are records to acquire, or when the share partition has closed. */
   wake(): void
 }
 
@@ -53,7 +53,7 @@ interface Loaded {
 const LOAD_BACKOFF = { firstMs: 200, maxMs: 5000 }
 /** An idle share partition learns within this time that its state was reset or deleted. */
 const VERIFY_INTERVAL_MS = 10_000
-/** Batches without anything to deliver that one fetch passes before it yields to the event loop. */
+/** How many batches without deliverable records one fetch skips before it yields to the event loop. */
 const SKIPS_PER_TURN = 5000
 
 export const NO_LOCKS_HELD: ShareOutcome = {
@@ -67,7 +67,7 @@ export class SharePartition {
   readonly leaderEpoch: number
   readonly #context: SharePartitionContext
   readonly #stopWatching: () => void
-  /** In the order of their arrival. */
+  /** Waiting fetches, in arrival order. */
   readonly #waiters = new Set<ShareWaiter>()
   #loaded: Loaded | undefined
   #isLoading = false
@@ -76,7 +76,7 @@ export class SharePartition {
   #sessions = 0
   #verifiedMs = 0
   #wakeTimer: Timer | undefined
-  /** For the next lock or back-off that ends, or the next attempt to load. */
+  /** Fires when the next lock or back-off expires, or when loading is to be retried. */
   #timer: Timer | undefined
   #timerDueMs = Infinity
   #closed = false
@@ -100,7 +100,7 @@ export class SharePartition {
     return this.#loaded !== undefined
   }
 
-  /** Why it has no records to give, if that is an error. */
+  /** The load or read error that keeps this partition from delivering records; a success if there is none. */
   get problem(): ShareOutcome {
     const errorCode = this.#loaded?.reader.errorCode
     return errorCode === undefined ? this.#loadProblem : { errorCode, errorMessage: null }
@@ -118,7 +118,7 @@ export class SharePartition {
     return this.isOpen && this.#loaded?.window.hasLocksOf(memberId) === true
   }
 
-  /** A session begins to use it. It stays in memory until every session has called `detach`. */
+  /** Registers a session. The share partition stays in memory until every session has called `detach`. */
   attach(): void {
     assert(!this.#closed, 'a session attaches to a closed share partition')
     this.#sessions++
@@ -168,7 +168,7 @@ export class SharePartition {
     return this.#firstAvailable() !== undefined
   }
 
-  /** Whether `acquire` would begin with a last attempt. False until its batch is in memory, so a failing read pauses no member. */
+  /** Whether `acquire` would start with a last attempt. False until its batch is in memory, so that a failing read pauses no member. */
   isLastAttemptNext(): boolean {
     const offset = this.#firstAvailable()
     if (offset === undefined) return false
@@ -181,7 +181,7 @@ export class SharePartition {
     return offset === undefined ? 0 : this.#loaded!.reader.bytesFrom(offset)
   }
 
-  /** Acquires from the batches that are in memory, and adds those to `delivered`. `admit` may refuse a batch, which ends it. */
+  /** Acquires records from the batches in memory, and adds those batches to `delivered`. Stops at the first batch that `admit` rejects. */
   acquire(acquisition: Acquisition, delivered: DeliveredBatches, admit: (bytes: number) => boolean): void {
     let offset = this.#firstAvailable()
     if (offset === undefined) return
@@ -209,7 +209,7 @@ export class SharePartition {
     this.#settle()
   }
 
-  /** Takes effect at once, so other consumers go on; resolves when it is durable. */
+  /** Applies the acknowledgements immediately, so that other consumers can proceed. Resolves once they are durable. */
   async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<ShareOutcome> {
     assert(this.isOpen, 'a closed or deposed share partition takes an acknowledgement')
     const loaded = this.#loaded
@@ -234,7 +234,7 @@ export class SharePartition {
     this.#afterChange()
   }
 
-  /** Its locks end with it. The next leader delivers those records again. */
+  /** Closes the share partition and drops its locks. The next leader redelivers those records. */
   close(): void {
     if (this.#closed) return
     this.#closed = true
@@ -268,7 +268,7 @@ export class SharePartition {
     return offset < this.source.endOffset(reader.readCommitted) ? offset : undefined
   }
 
-  /** Reads its state, unless that is done or under way, and writes the dead letters that it owes. */
+  /** Loads the state, unless it is already loaded or loading, and then writes any pending dead letters. */
   load(): void {
     if (this.#isLoading || this.#closed) return
     this.#isLoading = true
@@ -336,7 +336,7 @@ export class SharePartition {
     this.#closeIfUnused()
   }
 
-  /** Records may have become available or archiving. */
+  /** Runs after any change that may have made records available or archiving. */
   #afterChange(): void {
     if (this.#closed) return
     this.#settle()
@@ -345,7 +345,7 @@ export class SharePartition {
     this.#closeIfUnused()
   }
 
-  /** Sees to it that changes are written and that the timer runs. */
+  /** Schedules the write of pending changes, and arms the timer for the next deadline. */
   #settle(): void {
     if (this.#loaded === undefined) return
     const { window, writer } = this.#loaded

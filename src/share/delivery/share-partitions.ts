@@ -1,5 +1,5 @@
-// The share partitions that this node has in memory: those of the partitions that it leads, while sessions use them or dead
-// letters are owed.
+// The share partitions in this node's memory. They belong to partitions that it leads, and stay while sessions use them or dead
+// letters are pending.
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import { type SharePartitionId, sharePartitionKey, type ShareSource } from '../ports.ts'
@@ -22,7 +22,7 @@ export class SharePartitions {
     return partition?.isOpen === true ? partition : undefined
   }
 
-  /** The caller must attach a session to it, or load it. Undefined unless this node leads the partition. */
+  /** Returns undefined unless this node leads the partition. The caller must attach a session to the result, or load it. */
   open(id: SharePartitionId, source: ShareSource): SharePartition | undefined {
     const { leaderEpoch } = source
     if (leaderEpoch === undefined) return undefined

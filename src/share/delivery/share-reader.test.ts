@@ -43,7 +43,7 @@ test('markers, aborted batches, fillers and compacted records are not offered', 
   assert.deepEqual(offered, [[], [[7, 7]], [], [[9, 9]], [], [[1_000_000, 1_000_001]]])
 })
 
-test('tiered records are read once for all consumers, after a failure again, and kept until the response has left', async () => {
+test('tiered records are read once for all consumers, reread after a failure, and kept until the response is sent', async () => {
   const time = new FakeClock()
   let [released, ready] = [0, 0]
   const remote: SourceRead[] = [

@@ -12,11 +12,11 @@ export interface ShareReaderOptions {
   readonly source: ShareSource
   readonly cache: ShareReadCache
   readonly readCommitted: boolean
-  /** `batchAt` may succeed where it did not. */
+  /** Called when a `batchAt` call that returned undefined is worth retrying. */
   readonly onReady: () => void
 }
 
-/** Released records lie scattered, so little is read around them. */
+/** A smaller read size for redeliveries, because released records are scattered. */
 const REREAD_BYTES = 128 * 1024
 const RETRY_MS = 100
 /** The retry delay while the cache is full. */
@@ -25,11 +25,11 @@ const BUSY_MS = 5
 export class ShareReader {
   readonly readCommitted: boolean
   readonly #options: ShareReaderOptions
-  /** At most two: where new records are delivered, and where released ones are. */
+  /** At most two cached reads: one for new records and one for released records. */
   #reads: CachedRead[] = []
   /** The end of the furthest read so far. */
   #frontier = 0
-  /** The latest read stopped short of the end of the log. */
+  /** True if the latest read stopped short of the end of the log. */
   #isBehind = false
   #isReading = false
   #pause: Timer | undefined
@@ -41,17 +41,20 @@ export class ShareReader {
     this.readCommitted = options.readCommitted
   }
 
-  /** Why the latest read failed; 0 if it did not. */
+  /** The error of the latest read, or NONE. */
   get errorCode(): ErrorCode {
     return this.#errorCode
   }
 
-  /** The batch that holds the offset, which must be below the end offset. Undefined: not yet; `onReady` will be called. */
+  /**
+   * Returns the batch that holds `offset`, which must be below the end offset. If it is not in memory yet, returns undefined and
+   * calls `onReady` later.
+   */
   batchAt(offset: number): OfferedBatch | undefined {
     return this.#readCovering(offset)?.batchAt(offset)
   }
 
-  /** How many bytes the log has from the offset on, for `minBytes`; Infinity where that is more than one read takes. */
+  /** The bytes available from the offset on, for `minBytes`. Infinity if that is more than a single read returns. */
   bytesFrom(offset: number): number {
     const { source, cache } = this.#options
     const known = this.#reads.find((read) => read.covers(offset))
@@ -64,7 +67,7 @@ export class ShareReader {
     return this.#isBehind ? Infinity : read.bytesFrom(offset)
   }
 
-  /** No record below the offset is available. */
+  /** Drops cached reads that end at or below the offset. The caller guarantees that no record below it is available. */
   discardBelow(offset: number): void {
     for (const read of this.#reads) if (read.nextOffset <= offset) this.#options.cache.remove(read)
   }
@@ -86,7 +89,7 @@ export class ShareReader {
     const read = source.read(offset, maxBytes, this.readCommitted)
     if (!(read instanceof Promise) && read.readRemote === undefined) return this.#keep(offset, endOffset, read)
     this.#isReading = true
-    // Tiered storage has its own bounds, and an outage of it must not hold up reads from the disk.
+    // Remote reads don't count against the cache: tiered storage has its own limits, and its outage must not block disk reads.
     void cache
       .whileReading(maxBytes, Promise.resolve(read))
       .then((local) => local.readRemote?.() ?? local)
@@ -103,7 +106,7 @@ export class ShareReader {
     if (records === undefined || records.next <= offset) return this.#retryAfter(RETRY_MS)
     const read = new CachedRead(offset, records, aborted)
     const { cache } = this.#options
-    // The read that reaches further stays.
+    // Keep the read that reaches further, and evict the other.
     const [, spare] = this.#reads.toSorted((a, b) => b.nextOffset - a.nextOffset)
     if (spare !== undefined) cache.remove(spare)
     cache.add(read, () => (this.#reads = this.#reads.filter((other) => other !== read)))
@@ -122,10 +125,10 @@ export class ShareReader {
   }
 }
 
-/** Share consumers fail on any code that they do not expect. */
+/** Maps a read error to a code that share consumers expect, because they fail on any other. */
 function fetchErrorOf(errorCode: ErrorCode): ErrorCode {
   switch (errorCode) {
-    // The log start offset has moved, which the next attempt sees.
+    // The log start offset has moved. The next attempt will start from there.
     case ErrorCode.OFFSET_OUT_OF_RANGE:
       return ErrorCode.NONE
     case ErrorCode.NONE:

@@ -25,7 +25,7 @@ function writerRig() {
   return { time, writes, writer, accept }
 }
 
-test('requests share a write, which succeeds only with those before it; an unknown outcome is written again', async () => {
+test('requests share a write, which succeeds only if earlier ones did, and an unknown outcome is retried', async () => {
   const { time, writes, writer, accept } = writerRig()
   const outcomes = [accept(2), accept(4)]
   await time.settle()

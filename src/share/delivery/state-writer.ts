@@ -8,24 +8,24 @@ import { type DeliveryProgress, mergeProgress } from '../state/share-state.ts'
 export interface StateWriterOptions {
   readonly timers: Timers
   readonly takeUpdate: () => DeliveryProgress
-  /** Resolves with 0, COORDINATOR_NOT_AVAILABLE for an unknown outcome, or why this writer is fenced. */
+  /** Resolves with NONE, with COORDINATOR_NOT_AVAILABLE if the outcome is unknown, or with the error that fenced this writer. */
   readonly write: (update: DeliveryProgress) => Promise<ErrorCode>
-  /** A write has ended. Unless it succeeded or its outcome is unknown, nothing more is written. */
+  /** Called after each write. After a fencing error, nothing more is written. */
   readonly onWritten: (errorCode: ErrorCode) => void
 }
 
 const WRITES_IN_FLIGHT_MAX = 3
-/** How long a change that nobody waits for may wait for another write to carry it. */
+/** How long a change that no request waits for may linger, so that another write can carry it. */
 const LINGER_MS = 50
 
 export class StateWriter {
   readonly #options: StateWriterOptions
   readonly #inFlight = new Set<Promise<ErrorCode>>()
-  /** The next write, once somebody wants it. */
+  /** The result of the next write. Undefined until one is requested. */
   #next: PromiseWithResolvers<ErrorCode> | undefined
   #isScheduled = false
   #linger: Timer | undefined
-  /** Of writes whose outcome is unknown; the next write repeats it. */
+  /** The merged updates of writes with an unknown outcome. The next write repeats them. */
   #unconfirmed: DeliveryProgress | undefined
   #fencedBy: ErrorCode | undefined
   #stopped = false
@@ -34,14 +34,14 @@ export class StateWriter {
     this.#options = options
   }
 
-  /** Everything that it was told of is durable. */
+  /** True if every change that this writer was notified of is durable. */
   get isIdle(): boolean {
     return this.#inFlight.size === 0 && this.#next === undefined && this.#linger === undefined
   }
 
   /**
-   * Resolves with 0 once every change so far is durable. It always takes a write that begins after the call, so success also proves that
-   * no later leader has read the state, and that the state was not reset.
+   * Resolves with NONE once all changes so far are durable. It always starts a new write, so success also proves that no later leader
+   * has read the state, and that the state was not reset.
    */
   flush(): Promise<ErrorCode> {
     this.#next ??= Promise.withResolvers()
@@ -54,7 +54,7 @@ export class StateWriter {
     this.#linger ??= this.#options.timers.after(LINGER_MS, () => void this.flush())
   }
 
-  /** What has changed is still written once: it counts unless the next leader has read the state already. */
+  /** Stops the writer after one last write of pending changes, which takes effect unless the next leader has already read the state. */
   stop(): void {
     this.#stopped = true
     if (this.#linger !== undefined) void this.flush()
@@ -73,7 +73,7 @@ export class StateWriter {
     })
   }
 
-  /** A caller may rely on changes that an earlier write carries, so this one succeeds only with them. */
+  /** Succeeds only if all earlier in-flight writes do too, because the caller may rely on changes that they carry. */
   async #write(): Promise<ErrorCode> {
     const taken = this.#options.takeUpdate()
     const update = this.#unconfirmed === undefined ? taken : mergeProgress(this.#unconfirmed, taken)

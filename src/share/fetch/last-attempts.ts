@@ -1,11 +1,11 @@
-// Makes a record's last attempt the only record that its member holds in the whole cluster. A client merges the responses of all nodes
-// into one poll, and if another record crashes it then, this record is archived unprocessed.
+// Ensures that a record on its last delivery attempt is the only record that its member holds in the whole cluster. A client merges
+// the responses of all nodes into one poll, so if another record crashed it, this one would be archived unprocessed.
 //
 //   asking ──▶ waiting ──▶ granted ──▶ delivered      a reservation of a member, by the node that has the last attempt
 //      └───────────────────────▲
 //
 // While a reservation lasts, no node delivers other records to the member. It is granted once the member holds no locks anywhere. The
-// other nodes' pauses are leases, so they expire if this node fails. Of two nodes that reserve one member, the lower id wins.
+// other nodes' pauses are leases, so they expire if this node fails. If two nodes reserve the same member, the lower node id wins.
 
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
@@ -30,15 +30,18 @@ export interface LastAttempt {
 }
 
 /**
- * What a fetch may acquire. `free`: anything but a last attempt. `asking`: nothing yet, and it is woken within one RPC. `paused`: nothing,
- * and it is interrupted when that ends. Otherwise only this last attempt.
+ * What a fetch may acquire:
+ * - `free`: anything except a last attempt.
+ * - `asking`: nothing yet. The fetch is woken within one RPC.
+ * - `paused`: nothing. The fetch is interrupted when the pause ends.
+ * - a `LastAttempt`: only that record.
  */
 export type FetchPermit = 'free' | 'asking' | 'paused' | LastAttempt
 
 interface Reservation extends LastAttempt {
   readonly session: ShareSession
   phase: 'asking' | 'waiting' | 'granted' | 'delivered'
-  /** When the phase has lasted long enough, on the monotonic clock. */
+  /** The deadline of the current phase, on the monotonic clock. */
   untilMs: number
   timer: Timer | undefined
 }
@@ -46,15 +49,15 @@ interface Reservation extends LastAttempt {
 const PAUSE_LEASE_MS = 3_000
 const WAITING_INTERVAL_MS = 100
 const RENEWAL_INTERVAL_MS = 500
-/** A member that fetches from one node at a time needs a while to come back. */
+/** How long a grant lasts. A member that fetches from one node at a time needs a while to return to this one. */
 const GRANT_MS = 5_000
 
 export class LastAttempts {
   readonly #options: LastAttemptsOptions
   readonly #calls: PauseCalls
-  /** Both are by `sessionKey`. */
+  /** This map and `#pauses` are keyed by `sessionKey`. */
   readonly #reservations = new Map<string, Reservation>()
-  /** The leases of other nodes. A member may be paused before it has a session here. */
+  /** The pause leases held by other nodes. A member may be paused before it has a session here. */
   readonly #pauses = new Map<string, Map<NodeId, Timer>>()
 
   constructor(options: LastAttemptsOptions) {
@@ -62,7 +65,7 @@ export class LastAttempts {
     this.#calls = new PauseCalls(options.cluster.calls, (from, request) => this.#onPause(from, request))
   }
 
-  /** `next`: a last attempt that the fetch could acquire. The member is reserved for it, unless it is reserved already. */
+  /** Decides what a fetch may acquire. If `next` is a last attempt within its reach, reserves the member for it unless already reserved. */
   permit(session: ShareSession, next: LastAttempt | undefined): FetchPermit {
     const key = sessionKey(session)
     if (this.#pauses.has(key)) return 'paused'
@@ -97,7 +100,7 @@ export class LastAttempts {
       key,
       partition,
       phase: 'asking',
-      // A member that renews its locks may never be idle, and must not be starved for that.
+      // Limit the wait, because a member that keeps renewing its locks may never be idle, and must not be starved.
       untilMs: this.#options.env.clock.monotonicMs() + this.#lockMs(session),
       timer: undefined,
     }
@@ -158,7 +161,7 @@ export class LastAttempts {
     return this.#calls.send(this.#options.cluster.pausablePeers(), { groupId, memberId, durationMs })
   }
 
-  /** Whether the member is paused and idle here. */
+  /** Handles another node's pause request. Returns whether the member is paused here and holds no locks. */
   #onPause(from: NodeId, request: PauseRequest): boolean {
     const { env, cluster, sessions } = this.#options
     if (request.durationMs <= 0) {
@@ -184,7 +187,7 @@ export class LastAttempts {
     leases?.get(from)?.cancel()
     if (leases?.delete(from) !== true || leases.size > 0) return
     this.#pauses.delete(key)
-    // The member may have failed on the other node's record, and then must not take the next one with it.
+    // End the waiting fetch: the other node's record may have crashed the member, and a dead member must not acquire the next record.
     this.#options.sessions.get(member)?.fetch?.interrupt()
   }
 

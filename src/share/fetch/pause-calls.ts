@@ -18,7 +18,7 @@ export const SHARE_PAUSE_RPC = defineRpc({
     // Replaces the caller's earlier pause of the member. 0 ends it.
     field('durationMs', int32),
   ]),
-  // The member is paused there, and holds no locks.
+  // True if the member is paused on the responding node and holds no locks there.
   response: structBody('SharePauseResponse', [field('isIdle', bool)]),
 })
 
@@ -33,7 +33,7 @@ export class PauseCalls {
     SHARE_PAUSE_RPC.serve(calls, (request, from) => ({ isIdle: serve(from, request) }))
   }
 
-  /** Whether the member is idle on all of the nodes. One that does not respond counts as idle, so that it stops no other node's queue. */
+  /** Returns whether the member is idle on all nodes. An unresponsive node counts as idle, so that it can't block delivery elsewhere. */
   async send(nodes: readonly NodeId[], request: PauseRequest): Promise<boolean> {
     const calls = this.#calls
     if (calls === undefined) return true

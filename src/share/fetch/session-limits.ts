@@ -1,4 +1,4 @@
-// Counts the share sessions of a node and their partitions, in all and by principal, so that one principal can't lock the others out.
+// Counts a node's share sessions and their partitions, in total and per principal, so that one principal can't lock out the others.
 
 import { assert } from '../../base/assert.ts'
 import type { BoundLog } from '../../env/bound-log.ts'
@@ -29,14 +29,14 @@ const LIMITS = [
     ofPrincipal: 'chronik.share.session.partitions.per.principal.max',
   },
 ] as const
-/** Of the node's limit. It does not apply to User:ANONYMOUS, which stands for all clients of a cluster without authentication. */
+/** A principal's default fraction of the node's limit. User:ANONYMOUS is exempt, because without authentication it covers all clients. */
 const DEFAULT_PRINCIPAL_FRACTION = 0.75
 
 export class SessionLimits {
   readonly #cluster: Pick<ShareCluster, 'brokerConfigs'>
   readonly #bounds: BoundLog
   #total = UNUSED
-  /** Only principals that have sessions. */
+  /** Has entries only for principals with sessions. */
   readonly #byPrincipal = new Map<string, Usage>()
 
   constructor(cluster: Pick<ShareCluster, 'brokerConfigs'>, bounds: BoundLog) {
@@ -44,7 +44,7 @@ export class SessionLimits {
     this.#bounds = bounds
   }
 
-  /** Adds the session with its present partitions, or takes it away. */
+  /** Adds (1) or subtracts (-1) the session and its current partitions. */
   count(session: CountedSession, sign: 1 | -1): void {
     const own = plus(this.#byPrincipal.get(session.principal) ?? UNUSED, session, sign)
     const isConsistent = own.sessions > 0 ? own.partitions >= 0 : own.sessions === 0 && own.partitions === 0
@@ -54,7 +54,7 @@ export class SessionLimits {
     this.#total = plus(this.#total, session, sign)
   }
 
-  /** Why the principal may not have a session with so many partitions, in place of `replaced`; undefined if it may. */
+  /** Returns an error if a session with `partitionCount` partitions, replacing `replaced`, would exceed a limit; otherwise undefined. */
   refusal(principal: string, partitionCount: number, replaced: CountedSession | undefined): ShareOutcome | undefined {
     const configs = this.#cluster.brokerConfigs()
     const wanted = { principal, partitions: { size: partitionCount } }

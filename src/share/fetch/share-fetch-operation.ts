@@ -1,10 +1,12 @@
-// The fetch of one ShareFetch request, from its arrival to its records.
+// The fetch part of one ShareFetch request:
 //
-//   the request's acknowledgements are durable → leadership is confirmed → acquire → nothing? wait in line for records or the deadline
+//   the request's acknowledgements are durable → leadership is confirmed → acquire → nothing? wait in line for records or the
+// deadline
 //
-// Records are acquired last, just before the response leaves. So no lock is held while this request waits for a disk or another node,
-// and an acquisition never has to be undone. A deposed leader must not deliver what its successor has seen accepted, so each partition's
-// leadership is confirmed once after the request arrived: by the write of its acknowledgements, or else by a read barrier (law R9).
+// Records are acquired last, just before the response is sent, so no lock is held while the request waits for a disk or another node,
+// and an acquisition never has to be undone. A deposed leader must not deliver records that were accepted on its successor. Each
+// partition's leadership is therefore confirmed once after the request arrives, by the write of its acknowledgements or else by a
+// read barrier (law R9).
 //
 // Records that have failed repeatedly get a response of their own, and a last attempt needs a permit from `last-attempts.ts`.
 
@@ -24,18 +26,18 @@ import { SHARE_SUCCESS, type ShareOutcome, type ShareSource } from '../ports.ts'
 import type { LastAttempt, LastAttempts } from './last-attempts.ts'
 import type { ShareAttachment, ShareSession } from './share-sessions.ts'
 
-/** The connection that a request came on. */
+/** The client connection that a request arrived on. */
 export interface ShareCaller {
-  /** As `principalText` writes it. */
+  /** In the format of `principalText`. */
   readonly principal: string
-  /** The partition, if this node has it and the caller may read it for the group; otherwise why not. */
+  /** Returns the local replica if there is one and the caller may read it for the group, otherwise an error code. */
   access(partition: ShareTopicPartition): ShareSource | ErrorCode
-  /** Charges the bytes to the caller's quota; false if it is used up. */
+  /** Charges the bytes to the caller's quota. Returns false if the quota is exhausted. */
   mayFetch(bytes: number): boolean
   onConnectionClosed(callback: () => void): () => void
 }
 
-/** Calls back after the delay, or earlier when ACLs change or the node stops. Returns the way to cancel it. */
+/** Calls back after the delay, or earlier if ACLs change or the node stops. Returns a function that cancels it. */
 export type LongPoll = (delayMs: number, callback: () => void) => () => void
 
 export interface AcquisitionLimits extends Omit<AcquisitionRequest, 'memberId'> {
@@ -55,7 +57,7 @@ export interface ShareFetchOperationOptions {
   readonly acknowledged: ReadonlyMap<string, Promise<ShareOutcome>>
 }
 
-/** Of a partition with records or an error. */
+/** The fetch result for a partition that has records or an error. */
 export interface FetchedShare extends ShareTopicPartition {
   readonly outcome: ShareOutcome
   readonly acquired: readonly AcquiredOffsets[]
@@ -75,10 +77,10 @@ export class ShareFetchOperation implements ShareWaiter {
   readonly #targets: Target[]
   readonly #result = Promise.withResolvers<FetchedShare[]>()
   readonly #fetched: FetchedShare[] = []
-  /** Writes and read barriers that the acquisition waits for. */
+  /** The number of writes and read barriers that must complete before acquiring. */
   #outstanding = 0
   #cancelDeadline: (() => void) | undefined
-  /** It responds without waiting for more records. */
+  /** True once the fetch must respond without waiting for more records. */
   #isDue: boolean
   #isFinished = false
 
@@ -110,7 +112,7 @@ export class ShareFetchOperation implements ShareWaiter {
       if (outcome === undefined) this.#confirmIfWanted(target)
       else this.#await(outcome, ({ errorCode }) => (target.isConfirmed = errorCode === ErrorCode.NONE))
     }
-    // The response waits for those of forgotten partitions, too.
+    // Also wait for the acknowledgements of partitions that the request removed from the session.
     if (acknowledged.size > 0) this.#await(Promise.all(acknowledged.values()), () => undefined)
     this.wake()
     return this.#result.promise
@@ -154,7 +156,7 @@ export class ShareFetchOperation implements ShareWaiter {
       return
     }
     const attached = session.attachment(target.key)
-    // Opening may close a deposed share partition, whose waiters may do the same and so wake this fetch. The caller goes on by itself.
+    // Block reentrant wakes: opening may close a deposed share partition, whose waiters may do the same and wake this fetch.
     this.#outstanding++
     const partition = attached?.partition ?? partitions.open({ ...target.of, groupId: session.groupId }, source)
     this.#outstanding--
@@ -166,7 +168,7 @@ export class ShareFetchOperation implements ShareWaiter {
     partition.addWaiter(this)
   }
 
-  /** Idle partitions need no confirmation, so an idle consumer causes no traffic between nodes. */
+  /** Confirms leadership only if records are available, so that an idle consumer causes no traffic between nodes. */
   #confirmIfWanted(target: Target): void {
     const { attachment } = target
     if (attachment === undefined || target.errorCode !== ErrorCode.NONE) return
@@ -179,7 +181,7 @@ export class ShareFetchOperation implements ShareWaiter {
     })
   }
 
-  /** In the background, so that a coordinator that is down holds up no other partition. It may outlive this request. */
+  /** Verifies the state in the background, so that an unavailable coordinator blocks no other partition. May outlive this request. */
   #verify(attachment: ShareAttachment): void {
     attachment.verification = 'running'
     void attachment.partition.verify().then((isVerified) => {

@@ -1,4 +1,4 @@
-// What a client can cost a node by opening sessions, and by fetching partitions that do not exist, or for which its group has no state.
+// Tests the limits on what a client can cost a node by opening sessions, or by fetching partitions that don't exist or have no share state.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -39,7 +39,7 @@ test('a session may add only a few partitions that do not exist', () => {
   assert.equal(accepts(2, range('jobs', 0, 300)), true)
 })
 
-/** `open` returns the setting that refuses the session, if one does. */
+/** `open` returns the name of the config that rejected the session, if any. */
 function limitedSessions(texts: Readonly<Record<string, string>>) {
   const configs = resolveBrokerConfigs({ staticBroker: new Map(Object.entries(texts)) })
   const cluster = {
@@ -64,7 +64,7 @@ function limitedSessions(texts: Readonly<Record<string, string>>) {
   return { sessions, open }
 }
 
-test('one principal leaves sessions for the others', async () => {
+test('one principal cannot use up all share sessions', async () => {
   const OWN = 'chronik.share.sessions.per.principal.max'
   const { sessions, open } = limitedSessions({ 'group.share.max.share.sessions': '4' })
   const openFour = (user: string, opener = open) => ['a', 'b', 'c', 'd'].map((id) => opener(user, id))
@@ -81,7 +81,7 @@ test('one principal leaves sessions for the others', async () => {
   assert.deepEqual(openFour('ANONYMOUS', explicit.open), [undefined, OWN, OWN, OWN])
 })
 
-test("one principal leaves partitions for the others' sessions", () => {
+test('one principal cannot use up all session partitions', () => {
   const OWN = 'chronik.share.session.partitions.per.principal.max'
   const { open } = limitedSessions({ 'chronik.share.session.partitions.max': '8' })
   assert.deepEqual([open('greedy', 'a', 7), open('greedy', 'a', 5)], [OWN, undefined])
@@ -89,7 +89,7 @@ test("one principal leaves partitions for the others' sessions", () => {
   assert.deepEqual([open('other', 'x', 3), open('other', 'x', 2)], ['chronik.share.session.partitions.max', undefined])
 })
 
-test('a share partition without state asks the coordinator less and less often', async () => {
+test('a share partition without state backs off from polling the coordinator', async () => {
   let errorCode: ErrorCode = ErrorCode.GROUP_ID_NOT_FOUND
   const time = new FakeClock()
   const context = {

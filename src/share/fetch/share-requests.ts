@@ -1,4 +1,4 @@
-// ShareFetch and ShareAcknowledge on the leader of their partitions: the session, the acknowledgements, then the fetch.
+// Handles ShareFetch and ShareAcknowledge on the partition leader: first the session, then the acknowledgements, then the fetch.
 
 import type { BoundLog } from '../../env/bound-log.ts'
 import type { Env } from '../../env/env.ts'
@@ -25,7 +25,7 @@ export interface SharePartitionResult extends ShareTopicPartition {
 }
 
 export interface ShareRequestResult extends ShareOutcome {
-  /** Those that the request names, and those of the session that have records or an error. */
+  /** The partitions named in the request, plus the session's partitions that have records or an error. */
   readonly partitions: readonly SharePartitionResult[]
 }
 
@@ -35,7 +35,7 @@ export interface ShareRequestsOptions {
   readonly partitions: SharePartitions
   readonly bounds: BoundLog
   readonly longPoll: LongPoll
-  /** Told the acknowledgements that are durable. */
+  /** Called with acknowledgements once they are durable. */
   readonly onAcknowledged: (acknowledgements: readonly Acknowledgement[]) => void
 }
 
@@ -59,7 +59,7 @@ export class ShareRequests {
     this.#lastAttempts.close()
   }
 
-  /** The session and the acknowledgements take effect before it returns, so requests of one connection keep their order. */
+  /** Updates the session and applies acknowledgements synchronously, so that requests on one connection take effect in order. */
   async fetch(request: FetchRequest, caller: ShareCaller): Promise<ShareRequestResult> {
     const { cluster, partitions, longPoll } = this.#options
     const named = namedIn(request)
@@ -118,7 +118,7 @@ export class ShareRequests {
     return this.sessions.begin({ groupId, memberId, epoch, principal, onConnectionClosed, ...changes })
   }
 
-  /** As in Kafka, a full node responds only after `maxWaitMs`, because clients try again at once. */
+  /** As in Kafka, a session limit error is delayed by `maxWaitMs`, because clients retry immediately. */
   async #refuse(refusal: ShareOutcome, { maxWaitMs }: FetchRequest, caller: ShareCaller): Promise<ShareRequestResult> {
     if (refusal.errorCode === ErrorCode.SHARE_SESSION_LIMIT_REACHED && maxWaitMs > 0) {
       const { promise, resolve } = Promise.withResolvers<void>()
@@ -167,7 +167,7 @@ export class ShareRequests {
   }
 }
 
-/** By `topicPartitionKey`. */
+/** Returns the request's partitions and their acknowledgements, by `topicPartitionKey`. */
 function namedIn({ topics }: AcknowledgeRequest): Map<string, Named> {
   const named = new Map<string, Named>()
   for (const { topicId, partitions } of topics) {

@@ -12,15 +12,15 @@ import { SessionLimits } from './session-limits.ts'
 
 const EPOCH_MAX = 2 ** 31 - 1
 /**
- * Per session. They can't be dropped, because this node's metadata may be behind the client's, and a client names a partition only
- * once. With the default limits, those of all sessions together stay below `chronik.share.session.partitions.max`.
+ * The limit of unknown partitions per session. They must be kept, because this node's metadata may lag the client's, and a client
+ * names a partition only once. With the default limits, their total stays below `chronik.share.session.partitions.max`.
  */
 const UNKNOWN_PARTITIONS_MAX = 100
 
 /** A session's use of a share partition. */
 export interface ShareAttachment {
   readonly partition: SharePartition
-  /** A share partition that was in memory already may predate a reset of the group's offsets. */
+  /** A share partition that was already in memory must be verified with the coordinator, because it may predate an offset reset. */
   verification: 'needed' | 'running' | 'done'
 }
 
@@ -31,16 +31,16 @@ export function topicPartitionKey({ topicId, partition }: ShareTopicPartition): 
 export class ShareSession {
   readonly groupId: string
   readonly memberId: string
-  /** What it fetches, by `topicPartitionKey`. A partition that was served goes to the end. */
+  /** The partitions to fetch, by `topicPartitionKey`. A partition that returned records moves to the end. */
   readonly partitions = new Map<string, ShareTopicPartition>()
   readonly #attachments = new Map<string, ShareAttachment>()
-  /** The keys of attachments that it no longer fetches from. They stay while the member has records to acknowledge. */
+  /** The keys of attachments that are no longer fetched from. They stay while the member has records to acknowledge. */
   readonly #forgotten = new Set<string>()
-  /** Of the next request. */
+  /** The epoch that the next request must carry. */
   epoch = 1
-  /** Who opened it last. It counts against this principal's limits. */
+  /** The principal that last opened the session, whose limits it counts against. */
   principal = ''
-  /** The fetch in progress. `interrupt` ends it, and it acquires nothing. */
+  /** The fetch in progress. `interrupt` completes it without acquiring records. */
   fetch: { wake(): void; interrupt(): void } | undefined
   forgetConnection: (() => void) | undefined
 
@@ -53,7 +53,7 @@ export class ShareSession {
     return [...this.#attachments.values()].some(({ partition }) => partition.hasLocksOf(this.memberId))
   }
 
-  /** Undefined also where the share partition has closed since. */
+  /** Returns undefined if there is no attachment, or if its share partition has closed. */
   attachment(key: string): ShareAttachment | undefined {
     const attachment = this.#attachments.get(key)
     if (attachment === undefined || attachment.partition.isOpen) return attachment
@@ -69,7 +69,7 @@ export class ShareSession {
     return attachment
   }
 
-  /** Forgotten partitions do not count against the limit of sessions' partitions, so they must not stay in memory without locks. */
+  /** Removes partitions from the session. They no longer count against its limits, so they are detached once they have no locks. */
   forget(partitions: readonly ShareTopicPartition[]): void {
     for (const key of partitions.map(topicPartitionKey)) {
       if (this.partitions.delete(key)) this.#forgotten.add(key)
@@ -84,7 +84,7 @@ export class ShareSession {
     }
   }
 
-  /** The member opens its session again. As in Kafka, it keeps its locks. */
+  /** Resets the session when its member reopens it. As in Kafka, the member keeps its locks. */
   restart(): void {
     this.epoch = 1
     this.partitions.clear()
@@ -129,7 +129,7 @@ export class ShareSessions {
     return this.#all.get(sessionKey(member))
   }
 
-  /** Checks the request's epoch, and opens or updates the session. A refused request changes nothing. */
+  /** Validates the request's epoch, and opens or updates the session. A rejected request changes nothing. */
   begin(request: SessionRequest): ShareSession | ShareOutcome {
     const known = this.#all.get(sessionKey(request))
     const isOpening = request.epoch === ShareSessionEpoch.OPEN
@@ -157,7 +157,7 @@ export class ShareSessions {
     return session
   }
 
-  /** Releases its records. Resolves when that is durable, or has failed. */
+  /** Closes the session and releases its records. Resolves when the release is durable or has failed. */
   close(session: ShareSession): Promise<void> {
     assert(this.get(session) === session, 'a share session is closed twice')
     this.#all.delete(sessionKey(session))
@@ -191,7 +191,7 @@ export class ShareSessions {
     )
   }
 
-  /** Only a request that adds an unknown partition is refused, so the deletion of a topic ends no session. */
+  /** Enforces the limit of unknown partitions, but only on requests that add one, so that deleting a topic never ends a session. */
   #refusalOfUnknown(
     added: readonly ShareTopicPartition[],
     kept: Iterable<ShareTopicPartition>,

@@ -107,9 +107,9 @@ function read(
 ): StateDecision {
   const { state } = stored
   if (leaderEpoch < state.leaderEpoch) return refuse(ErrorCode.FENCED_LEADER_EPOCH)
-  // The first loss that the state has not seen; there may have been more.
+  // Find the earliest accepted data loss that this state does not reflect yet. There may be several.
   const loss = eraStarts.find(({ era }) => era > eraOf(asLeaderEpoch(state.leaderEpoch)))
-  // No leader has read a state with epoch -1, so it is as an operator set it.
+  // State with leader epoch -1 has not been read by any leader, so leave it as the operator set it.
   if (loss !== undefined && state.leaderEpoch >= 0) {
     const kept = { ...withoutLost(state, loss.startOffset), leaderEpoch }
     const states = [{ ...summaryOf({ ...stored, state: kept }), stateBatches: kept.stateBatches }]
@@ -121,7 +121,7 @@ function read(
   return { result, record: recordOf(stored, { ...state, stateBatches: [] }, leaderEpoch, context) }
 }
 
-/** After an accepted loss the partition has new records from `lostFrom` on, which the group must not take for finished. */
+/** Discards state from `lostFrom` on. After an accepted data loss those offsets hold new records, which must not count as finished. */
 function withoutLost(state: ShareSnapshot, lostFrom: number): ShareSnapshot {
   const stateBatches = state.stateBatches
     .filter(({ firstOffset }) => firstOffset < lostFrom)
@@ -137,7 +137,7 @@ function withoutLost(state: ShareSnapshot, lostFrom: number): ShareSnapshot {
 function write(stored: StoredShareState, command: StateCommand, context: StateDecisionContext): StateDecision {
   const { state } = stored
   if (command.stateEpoch !== state.stateEpoch) return refuse(ErrorCode.FENCED_STATE_EPOCH)
-  // A higher epoch too: its leader has not read this state, but an earlier one that was deleted or reset.
+  // Reject a higher epoch too: that leader has not read this state, only an earlier one that was deleted or reset.
   if (command.leaderEpoch !== state.leaderEpoch) return refuse(ErrorCode.FENCED_LEADER_EPOCH)
   const changesNothing =
     command.stateBatches.length === 0 &&

@@ -1,4 +1,4 @@
-// The share coordinator of this node: one shard for each local replica of `__share_group_state`.
+// This node's share coordinator, with one `ShareStatePartition` for each local replica of `__share_group_state`.
 
 import { BoundLog } from '../../env/bound-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -8,7 +8,7 @@ import { bareStateResult, SHARE_STATE_RPC, type StateCommand, type StateCommandR
 import { ShareStatePartition, type ShareStatePartitionOptions } from './state-partition.ts'
 import type { StoredShareState } from './state-table.ts'
 
-/** An RPC response is closed once it has this many states and state batches. A message may have a million array elements. */
+/** The limit of states plus state batches per RPC response, because a message may have at most a million array elements. */
 const RESPONSE_WEIGHT_MAX = 100_000
 
 export class ShareCoordinator {
@@ -66,7 +66,7 @@ export class ShareCoordinator {
     for (const shard of this.#shards.values()) yield* shard.coordinated()
   }
 
-  /** One result for each command. The commands of one shard share an append. */
+  /** Returns one result per command. Commands for the same coordinator partition share an append. */
   async execute(commands: readonly StateCommand[]): Promise<StateCommandResult[]> {
     const results = commands.map(() => bareStateResult(ErrorCode.NOT_COORDINATOR))
     const byShard = Map.groupBy(commands.keys(), (i) => commands[i]!.shard)
@@ -87,7 +87,7 @@ export class ShareCoordinator {
   }
 }
 
-/** The states that do not fit get a retriable error. The commands that return states may be repeated. */
+/** Replaces results that don't fit in the response with a retriable error. Commands that return states are safe to repeat. */
 function withinOneResponse(results: readonly StateCommandResult[]): StateCommandResult[] {
   let weight = 0
   return results.map((result) => {

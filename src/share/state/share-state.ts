@@ -1,7 +1,7 @@
 // The durable state of a share partition, and how an update changes it. Updates only ever move a record forward, so they may be
 // repeated or arrive out of order: the result is the same.
 
-/** Kafka's numbers. `ACQUIRED` is never stored. `ARCHIVING`: the record waits for its dead letter to be committed. */
+/** The values match Kafka's. `ACQUIRED` is never stored. `ARCHIVING` means that the record's dead letter is not committed yet. */
 export const DeliveryState = { AVAILABLE: 0, ACQUIRED: 1, ACKNOWLEDGED: 2, ARCHIVING: 3, ARCHIVED: 4 } as const
 
 /** Both ends are inclusive, as in the share protocol. */
@@ -13,7 +13,7 @@ export interface OffsetSpan {
 export interface StateBatch extends OffsetSpan {
   readonly deliveryState: number
   readonly deliveryCount: number
-  /** By the wall clock, when the back-off of an available record ends; 0 if it has none. */
+  /** When an available record's back-off ends, on the wall clock; 0 if it has none. */
   readonly retryAtMs: number
 }
 
@@ -21,7 +21,7 @@ export interface StateBatch extends OffsetSpan {
 export interface DeliveryTotals {
   /** Deliveries after a record's first. */
   readonly redelivered: number
-  /** Rejected, or out of attempts; with or without a dead letter. */
+  /** Records that were rejected or ran out of attempts, with or without a dead letter. */
   readonly archived: number
   readonly deadLettered: number
 }
@@ -29,7 +29,7 @@ export interface DeliveryTotals {
 export const NO_DELIVERY_TOTALS: DeliveryTotals = { redelivered: 0, archived: 0, deadLettered: 0 }
 
 export interface DeliveryProgress {
-  /** Every record below it is done. -1: not chosen yet, or (in an update) unchanged. */
+  /** All records below this offset are finished. -1 means not chosen yet or, in an update, unchanged. */
   readonly startOffset: number
   /** Ascending and disjoint. Offsets in no batch were never delivered. */
   readonly stateBatches: readonly StateBatch[]
@@ -62,7 +62,7 @@ export function mergeProgress(state: DeliveryProgress, update: DeliveryProgress)
   }
 }
 
-/** For each offset from `startOffset` on, the more advanced of its two states. */
+/** Merges two batch lists from `startOffset` on, keeping the more advanced state for each offset. */
 export function mergeStateBatches(
   left: readonly StateBatch[],
   right: readonly StateBatch[],
@@ -83,7 +83,7 @@ export function mergeStateBatches(
   }
 }
 
-/** The last offset up to which the batch says the same as it does at `at`. */
+/** The last offset before the batch's coverage changes, starting from `at`. */
 function lastUnchanged(batch: StateBatch | undefined, at: number): number {
   if (batch === undefined) return Infinity
   return batch.firstOffset > at ? batch.firstOffset - 1 : batch.lastOffset
@@ -98,7 +98,7 @@ function rankAt(batch: StateBatch | undefined, at: number): number {
   return (isArchiving ? DELIVERY_COUNT_RANKS : 0) + batch.deliveryCount
 }
 
-/** Adjacent batches that are done become one, however they ended. That bounds the state by the number of unfinished records. */
+/** Merges adjacent finished batches, however they finished. This bounds the state's size by the number of unfinished records. */
 function appendBatch(batches: StateBatch[], batch: StateBatch): void {
   const last = batches.at(-1)
   const joins =

@@ -78,7 +78,7 @@ export class ShareStateAdmin implements ShareStatePort {
     return results.map(({ errorCode }, i) => resultOf(partitions[i]!, outcomeOf(errorCode)))
   }
 
-  /** The states of the given partitions, or of all that the group has. Fails as a whole. */
+  /** Returns the states of the given partitions, or of all of the group's. Any error fails the whole call. */
   async list(groupId: string, partitions?: readonly ShareTopicPartition[]): Promise<StateCommandResult> {
     const results = await (partitions === undefined
       ? this.#sendToAllShards(groupId)
@@ -110,7 +110,10 @@ export class ShareStateAdmin implements ShareStatePort {
     return Promise.all(commands.map((command) => this.#client.send(command)))
   }
 
-  /** Undefined if the state topic exists. Its absence proves that there is no state only once this node's metadata is current. */
+  /**
+   * Returns the result to use if the state topic is missing, or undefined if it exists. Only current metadata proves that it is
+   * missing.
+   */
   async #resultWithoutTopic(): Promise<StateCommandResult | undefined> {
     if (this.#cluster.stateTopic() !== undefined) return undefined
     if (!(await this.#cluster.catchUp())) return bareStateResult(ErrorCode.COORDINATOR_NOT_AVAILABLE)

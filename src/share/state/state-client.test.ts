@@ -45,7 +45,7 @@ function remoteCoordinator() {
   return { time, coordinator, read, responseBytes }
 }
 
-test('a group id that no share group can have is not sent', async () => {
+test('an invalid share group id is not sent to the coordinator', async () => {
   const { time, read } = remoteCoordinator()
   const result = read('\uFFFD'.repeat(11_000))
   await time.settle()

@@ -16,9 +16,9 @@ interface Queued {
 }
 
 const RETRY_MS = 50
-/** A peer takes a bounded number of RPCs of all methods together. */
+/** Limits concurrent RPCs to one node, because the peer's limit is shared by all RPC methods. */
 const CALLS_PER_NODE_MAX = 32
-/** In one RPC: a command weighs as much as this many of its state batches. */
+/** For sizing an RPC, one command counts as this many state batches. */
 const COMMAND_WEIGHT = 40
 const CALL_WEIGHT_MAX = 20_000
 
@@ -115,7 +115,7 @@ export class ShareStateClient {
     })
   }
 
-  /** No results: the node did not respond. */
+  /** Returns an empty array if the node did not respond. */
   async #execute(node: NodeId, commands: readonly StateCommand[]): Promise<readonly StateCommandResult[]> {
     const { calls, nodeId } = this.#cluster
     if (node === nodeId || calls === undefined) return this.#local.execute(commands)

@@ -11,17 +11,17 @@ import { NO_DELIVERY_TOTALS } from './share-state.ts'
 import { deliveryTotalsSchema, stateBatchSchema } from './state-records.ts'
 
 export const StateCommandKind = {
-  /** Replaces the state with an empty one, by `stateEpoch` and `startOffset`. */
+  /** Replaces the state with an empty one that has the given `stateEpoch` and `startOffset`. */
   INITIALIZE: 0,
-  /** Returns the whole state, and fences leaders before `leaderEpoch`. */
+  /** Returns the whole state, and fences leaders with an epoch below `leaderEpoch`. */
   READ: 1,
-  /** Merges an update. One that changes nothing writes nothing, and only proves that both epochs are current. */
+  /** Merges an update. An update without changes is not written, and only proves that both epochs are current. */
   WRITE: 2,
   /** Removes the state, unless it was initialized after `stateEpoch`. */
   DELETE: 3,
   /** Returns the state without its batches, if there is any. */
   SUMMARIZE: 4,
-  /** As SUMMARIZE, for all share partitions of the group in the shard. */
+  /** Like SUMMARIZE, for all of the group's share partitions in one coordinator partition. */
   LIST: 5,
 } as const
 
@@ -37,9 +37,9 @@ const stateCommand = struct([
   field('startOffset', int64),
   field('stateBatches', array(stateBatchSchema)),
   field('totals', deliveryTotalsSchema),
-  /** INITIALIZE and DELETE: as in `ObservedSharePartition`. */
+  /** Used by INITIALIZE and DELETE. See `ObservedSharePartition`. */
   field('createTimestamp', int64),
-  /** READ: as in `ShareSource`. */
+  /** Used by READ. See `ShareSource`. */
   field('eraStarts', array(struct([field('era', int32), field('startOffset', int64)]))),
 ])
 
@@ -73,7 +73,7 @@ export interface StateCommandResult {
   readonly states: readonly ReportedState[]
 }
 
-/** `shard` is filled in when the command is sent, except for LIST. */
+/** The coordinator partition is filled in when the command is sent, except for LIST, whose caller sets it. */
 export function newStateCommand(
   kind: number,
   { groupId, topicId, partition }: SharePartitionId,

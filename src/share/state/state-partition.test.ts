@@ -65,7 +65,7 @@ test('only the leader that has read the current state may write it', async () =>
     write(4, 2),
     run(INITIALIZE, { ...current, stateEpoch: 4 }),
     run(DELETE, { ...current, stateEpoch: 4 }),
-    // Of an earlier group with this id.
+    // A delayed command from an earlier group with the same id.
     run(INITIALIZE, { stateEpoch: 50 }),
     run(DELETE, { stateEpoch: 50, createTimestamp: current.createTimestamp - 1 }),
   ]) {
@@ -86,7 +86,7 @@ test('a repeated write is not confirmed before the first is committed', async ()
   assert.deepEqual(await Promise.all(writes), ['COORDINATOR_NOT_AVAILABLE', 'COORDINATOR_NOT_AVAILABLE'])
 })
 
-test('pruning passes only committed snapshots, and keeps every state', async () => {
+test('pruning advances only past committed snapshots, and loses no state', async () => {
   const { run, log, time, shard } = await shardRig()
   await run(INITIALIZE, { stateEpoch: 1, partition: 1, startOffset: 77 })
   await run(INITIALIZE, { stateEpoch: 1 })
@@ -115,7 +115,7 @@ test('the state of an unknown topic is removed only when the metadata is current
   assert.equal(await startOffset(), undefined)
 })
 
-test('after accepted losses, the offsets that the log uses again are not done', async () => {
+test('offsets reused after an accepted data loss do not count as finished', async () => {
   const { run, startOffset } = await shardRig()
   await run(INITIALIZE, { stateEpoch: 1, startOffset: 9 })
   const eras = (...starts: number[]) => starts.map((start, era) => ({ era, startOffset: start }))

@@ -19,11 +19,11 @@ export interface ShareStatePartitionOptions {
   readonly log: ReplicatedLog
   readonly cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById' | 'catchUp'>
   readonly hasRoom: () => boolean
-  /** Called again and again while records wait for their dead letters, because a new leader of their partition does not know of them. */
+  /** Called periodically while records await their dead letters, because a new leader of their partition does not know about them. */
   readonly onDeadLettersOwed: (ids: readonly SharePartitionId[]) => void
 }
 
-/** A record batch is closed once its records and their state batches are this many. */
+/** The limit of records plus state batches in one record batch. */
 const BATCH_WEIGHT_MAX = 10_000
 const REMINDER_INTERVAL_MS = 10_000
 
@@ -33,9 +33,9 @@ export class ShareStatePartition {
   #committed = new ShareStateTable()
   /** The offset after the last record in `#committed`. */
   #appliedTo = 0
-  /** The committed state with the pending writes; undefined unless this node serves. */
+  /** The committed state plus pending writes. Undefined unless this node is the active coordinator. */
   #tip: ShareStateTable | undefined
-  /** Those in `#committed` that have archiving records, by `sharePartitionKey`. */
+  /** The share partitions in `#committed` that have archiving records, by `sharePartitionKey`. */
   readonly #owing = new Map<string, SharePartitionId>()
   #isReminderSet = false
 
@@ -75,7 +75,7 @@ export class ShareStatePartition {
     return this.#tip === undefined ? [] : this.#committed.all()
   }
 
-  /** Decides the commands in order and appends their records together. Resolves when all that they saw is committed. */
+  /** Decides the commands in order and appends their records together. Resolves once all state that they read is committed. */
   async execute(commands: readonly StateCommand[]): Promise<StateCommandResult[]> {
     const { env, cluster, hasRoom } = this.#options
     const context = {
@@ -106,7 +106,7 @@ export class ShareStatePartition {
     )
   }
 
-  /** For results that wrote nothing: they may rest on pending writes, or on a leadership that has ended. */
+  /** Confirms results that wrote nothing, because they may depend on pending writes or on a leadership that has ended. */
   async #confirm(): Promise<ErrorCode> {
     const [flushed, confirmed] = await Promise.all([this.#shard.flushed(), this.#shard.confirm()])
     return flushed === ErrorCode.NONE ? confirmed : flushed
@@ -180,7 +180,7 @@ export class ShareStatePartition {
     return settled
   }
 
-  /** A step that fails leaves more of the log in place, until the next round. */
+  /** Prunes the log. If a step fails, more of the log is kept until the next round. */
   async #prune(): Promise<void> {
     await this.removeDeletedTopics()
     await this.#snapshotColdPartitions()
@@ -199,7 +199,7 @@ export class ShareStatePartition {
     return oldest
   }
 
-  /** Only while most of the log is obsolete, so that an idle shard writes nothing. */
+  /** Snapshots cold share partitions, but only while most of the log is obsolete, so that an idle coordinator writes nothing. */
   #snapshotColdPartitions(): Promise<ErrorCode> | undefined {
     const { env, cluster } = this.#options
     if (this.#appliedTo - this.#oldestNeededOffset() <= 2 * this.#committed.size) return undefined

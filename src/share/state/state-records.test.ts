@@ -1,4 +1,5 @@
-// The fixture never changes. `CHRONIK_WRITE_FIXTURE=share-state node --test` of this file wrote it.
+// Format compatibility of share state records. The fixture must never change. It was written by running this file with
+// `CHRONIK_WRITE_FIXTURE=share-state node --test`.
 
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -31,7 +32,7 @@ const RECORDS: readonly ShareStateRecord[] = [
   { id, type: 'tombstone' },
 ]
 
-test('the records of level 10 are read and written as they were', () => {
+test('the record formats of feature level 10 are unchanged', () => {
   const written = RECORDS.map(encodeShareStateRecord).map(({ key, value }) =>
     [key, value].map((bytes) => bytes && Buffer.from(bytes).toString('hex')),
   )
@@ -46,7 +47,7 @@ test('the records of level 10 are read and written as they were', () => {
   assert.deepEqual(written, fixture)
 })
 
-test('state batches that overlap are refused', () => {
+test('overlapping state batches are rejected', () => {
   const value = { ...update, stateBatches: [batch(10, 12, 0), batch(12, 13, 2)] }
   assert.throws(() => decodeShareStateRecord(encodeShareStateRecord({ id, type: 'update', value })), ProtocolError)
 })

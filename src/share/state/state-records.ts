@@ -64,9 +64,9 @@ const updateFormat = versioned({
 
 export interface ShareUpdate extends DeliveryProgress {
   readonly snapshotEpoch: number
-  /** Of the leader that read the state last, and alone may write it; -1 until one has. */
+  /** The epoch of the leader that last read the state, which is the only one that may write it. -1 until the first read. */
   readonly leaderEpoch: number
-  /** Offsets at or above the start offset that are done. */
+  /** The number of finished offsets at or above the start offset. */
   readonly deliveryCompleteCount: number
 }
 
@@ -95,7 +95,7 @@ export function encodeShareStateRecord(record: ShareStateRecord): KeyAndValue {
     : { key, value: encodeVersioned(updateFormat, 0, record.value) }
 }
 
-/** Undefined for a type that is not known. Throws ProtocolError. */
+/** Returns undefined for an unknown record type. Throws ProtocolError on a malformed record. */
 export function decodeShareStateRecord({ key, value }: KeyAndValue): ShareStateRecord | undefined {
   if (key === null) throw new ProtocolError('the record has no key')
   if (!keyFormat.isSupported(peekVersion(key))) return undefined

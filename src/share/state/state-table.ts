@@ -1,4 +1,4 @@
-// The states of the share partitions in one partition of `__share_group_state`, as its records build them.
+// The share partition states in one partition of `__share_group_state`, built by replaying its records.
 
 import type { SharePartitionId } from '../ports.ts'
 import { mergeProgress } from './share-state.ts'
@@ -8,12 +8,12 @@ export interface StoredShareState {
   readonly id: SharePartitionId
   /** The latest snapshot with the updates since. */
   readonly state: ShareSnapshot
-  /** Of the latest snapshot in the log. No earlier record of this share partition is needed. */
+  /** The log offset of the latest snapshot. No earlier record of this share partition is needed. */
   readonly snapshotOffset: number
   readonly updateCount: number
 }
 
-/** What the record at `offset` makes of a share partition's state. */
+/** Returns a share partition's state after applying the record at `offset`. */
 export function afterStateRecord(
   stored: StoredShareState | undefined,
   record: ShareStateRecord,
@@ -23,7 +23,7 @@ export function afterStateRecord(
   if (record.type === 'snapshot') {
     return { id: record.id, state: record.value, snapshotOffset: offset, updateCount: 0 }
   }
-  // Its snapshot was pruned, so a later snapshot or a tombstone follows.
+  // This update's snapshot was pruned, which means that a later snapshot or a tombstone follows.
   if (stored === undefined) return undefined
   const { leaderEpoch, deliveryCompleteCount } = record.value
   const progress = mergeProgress(stored.state, record.value)
@@ -43,7 +43,7 @@ export class ShareStateTable {
     return this.#groups.get(id.groupId)?.get(keyInGroup(id))
   }
 
-  /** Undefined removes the share partition. */
+  /** Passing undefined removes the share partition. */
   set(id: SharePartitionId, stored: StoredShareState | undefined): void {
     const group = this.#groups.get(id.groupId) ?? new Map<string, StoredShareState>()
     this.#size -= group.size

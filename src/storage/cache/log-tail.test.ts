@@ -44,15 +44,15 @@ interface ModelBatch extends BatchSummary {
   readonly data: Uint8Array
 }
 
-/** One log in the cache beside an array of its batches. */
+/** One log in the cache, paired with a plain array of its batches as the model. */
 class Pair {
   readonly tail: LogTail
   batches: ModelBatch[] = []
-  /** Below it everything is in a file. */
+  /** Everything below this offset is in a segment file. */
   cleanTo = 0
-  /** Writes may still have these, which have never been in a segment. */
+  /** Appends that are not in a segment yet, so that writes may still reference them. */
   written: { readonly end: number; readonly kept: Uint8Array; readonly was: Buffer }[] = []
-  /** Those that were cut may be had by writes for ever. */
+  /** Truncated appends, which writes may reference indefinitely. */
   readonly abandoned: Pair['written'] = []
   readonly lent: { readonly read: StoredBytes; readonly was: Buffer }[] = []
   #fill = 0
@@ -71,7 +71,7 @@ class Pair {
       const bytes = BATCH_HEADER_BYTES + count
       const data = new Uint8Array(bytes).fill(++this.#fill)
       const view = new DataView(data.buffer)
-      view.setBigInt64(0, BigInt(baseOffset)) // the fields of a batch that a tail looks at
+      view.setBigInt64(0, BigInt(baseOffset)) // only the batch fields that a tail reads
       view.setInt32(8, bytes - 12)
       view.setInt32(23, count - 1)
       view.setBigInt64(35, BigInt(count))
@@ -141,7 +141,7 @@ class Pair {
   }
 }
 
-test('reads give what was appended, and it stays while anybody has it; only what is in a file is ever evicted; the bound holds', () => {
+test('reads match appends, referenced bytes stay intact, only clean data is evicted, and the size limit holds', () => {
   fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.nat(2), step), { maxLength: 120, size: 'max' }),
@@ -184,7 +184,7 @@ test('small appends share chunks, and cost little more than their bytes once the
   for (const from of [0, 1, 777, 1_998, 1_999, 778, 776]) pair.read(from, 5_000)
 })
 
-test('a quiet log takes no room for appends that may never come', () => {
+test('a quiet log reserves no memory for future appends', () => {
   const cache = new TailCache(0)
   const pair = new Pair(cache)
   for (let i = 0; i < 2_000; i++) pair.append([1])
@@ -195,7 +195,7 @@ test('a quiet log takes no room for appends that may never come', () => {
   assert.ok(cache.bytes < 2_000, `${cache.bytes} bytes`)
 })
 
-test('memory is used again once it was evicted and its last reader has given it back', () => {
+test('memory is reused once it is evicted and its last reader has released it', () => {
   const pair = new Pair(new TailCache(0))
   const appendOne = () => pair.append([8_000]).buffer
   const first = appendOne()
@@ -212,7 +212,7 @@ test('memory is used again once it was evicted and its last reader has given it 
   assert.equal(appendOne(), second)
 })
 
-test('an append of many megabytes is not copied, and its memory is not taken for others', () => {
+test('a multi-megabyte append is not copied, and its memory is not reused', () => {
   const cache = new TailCache(0)
   const pair = new Pair(cache)
   const { buffer, length } = pair.append([3 << 20])
@@ -222,7 +222,7 @@ test('an append of many megabytes is not copied, and its memory is not taken for
   assert.notEqual(cache.poolFor(length).take(length).buffer, buffer)
 })
 
-test('small tails displace clean batches from three quarters of the cache, and large appends from none', () => {
+test('small dirty tails displace clean batches from up to 3/4 of the cache, and large appends displace none', () => {
   const cache = new TailCache(400_000)
   const [clean, held] = [new Pair(cache), new Pair(cache)]
   const cleanQuarters = (): number => Math.ceil((cache.bytes - cache.heldBytes) / 100_000)

@@ -1,5 +1,5 @@
-// The recent batches of one log in memory. Its chunks are contiguous and reach to the log's accepted end. Appends are copied into
-// them: what arrived from the network then dies young, and many small batches are one object and not many. Bytes in a chunk never change.
+// The recent batches of one log, in memory. The chunks are contiguous and extend to the log's accepted end. Appends are copied into
+// them, so network buffers die young and many small batches share one object. Bytes in a chunk never change.
 
 import { asOffset, type Offset } from '../../base/brand.ts'
 import {
@@ -13,32 +13,32 @@ import { newPiece, type Piece } from './piece.ts'
 import type { ReadRequest, StoredBytes } from '../store.ts'
 import { SHARED_BYTES_MAX, type TailCache, TailChunk } from './tail-cache.ts'
 
-/** A log's chunks reach this size after a few appends: a buffer costs more CPU time than the appends that fill a smaller one. */
+/** A log's chunks reach this size after a few appends. A smaller buffer costs more CPU time than the appends that fill it. */
 const SMALL_CHUNK_BYTES = 8 * 1024
-/** With fewer, too much of a chunk would stay unused. */
+/** A shared chunk must fit at least this many appends, or too much of it would be wasted. */
 const APPENDS_PER_CHUNK_MIN = 3
-/** A read walks through the batches of a chunk to find its first. */
+/** Limits the linear scan by which a read finds its first batch in a chunk. */
 export const APPENDS_PER_CHUNK_MAX = 96
-/** A larger append stays where it is: a few such buffers would fill the pool. */
+/** Larger appends are not copied, because a few such buffers would fill the pool. */
 const COPIED_BYTES_MAX = 2 * 1024 * 1024
 
 export class LogTail {
   readonly #cache: TailCache
-  /** Slots before `#from` are empty. */
+  /** Entries before index `#from` have been evicted and are undefined. */
   #chunks: (TailChunk | undefined)[] = []
   #from = 0
   /** Chunks before this index are clean. */
   #heldFrom = 0
-  /** So many bytes were appended since something became clean. */
+  /** Bytes appended since the last `markClean`. */
   #newBytes = 0
-  /** The value of `#newBytes` before that. */
+  /** The value of `#newBytes` at the last `markClean`. */
   #earlierBytes = 0
 
   constructor(cache: TailCache) {
     this.#cache = cache
   }
 
-  /** The piece's memory stays unchanged until `markClean` has passed it. */
+  /** Adds batches to the tail. The returned piece's memory stays unchanged until `markClean` has passed it. */
   append(data: Uint8Array, batches: readonly BatchSummary[]): Piece {
     const base = batches[0]!.baseOffset
     const end = asOffset(batches[batches.length - 1]!.lastOffset + 1)
@@ -82,8 +82,8 @@ export class LogTail {
   }
 
   /**
-   * The space for further appends grows with what the log has got lately, so thousands of quiet logs take little. Shared chunks are
-   * powers of two, so that the pool can give one log what another has used.
+   * Chooses a new chunk's size. Spare capacity grows with the log's recent traffic, so thousands of quiet logs use little memory.
+   * Shared chunks are sized in powers of two, so that the pool can reuse them across logs.
    */
   #roomFor(bytes: number): number {
     const recentBytes = this.#newBytes + this.#earlierBytes
@@ -93,17 +93,20 @@ export class LogTail {
     return shared >= APPENDS_PER_CHUNK_MIN * bytes ? shared : bytes
   }
 
-  /** Everything below `offset` is in a segment file now, and no write has its bytes any more. */
+  /** Records that everything below `offset` is in a segment file, and that no write references its bytes any more. */
   markClean(offset: Offset): void {
     this.#earlierBytes = this.#newBytes
     this.#newBytes = 0
-    // One after the other: a chunk that becomes clean may evict others, and so move those that stay.
+    // Re-read the index on each iteration: cleaning a chunk may evict others and shift the array.
     while ((this.#chunks[this.#heldFrom]?.end ?? Infinity) <= offset) {
       this.#cache.clean(this.#chunks[this.#heldFrom++]!)
     }
   }
 
-  /** What is below `offset` is in a segment file or no longer the log's. The journal may be writing it at this moment. */
+  /**
+   * Like `markClean`, for data below `offset` that is in a segment or was deleted. Its memory is not reused, because the journal may
+   * still be writing it.
+   */
   letGo(offset: Offset): void {
     for (let i = this.#heldFrom; (this.#chunks[i]?.end ?? Infinity) <= offset; i++) {
       this.#chunks[i]!.isPooled = false
@@ -116,7 +119,7 @@ export class LogTail {
     this.#heldFrom = Math.min(this.#heldFrom, this.#chunks.length)
     const last = this.#chunks.at(-1)
     if (last === undefined || last.end <= offset) return
-    // Writes and reads may have the bytes that are cut.
+    // Don't reuse this memory, because writes and reads may still reference the truncated bytes.
     last.isPooled = false
     last.to = placeOf(last, offset)
     last.end = offset
@@ -129,9 +132,9 @@ export class LogTail {
     this.#heldFrom = 0
   }
 
-  /** What is below `offset` is in a file, and there it is not the same any more: nothing of it is read from here. */
+  /** Drops everything below `offset` from memory, because its segment files were rewritten and the cached copy is stale. */
   forget(offset: Offset): void {
-    // Always the oldest that is left: those behind it may get other places when it goes.
+    // Always take the oldest remaining chunk, because evicting one may shift the array.
     for (let chunk; (chunk = this.#chunks[this.#from]) !== undefined && chunk.base < offset;) {
       if (chunk.end > offset) {
         chunk.from = placeOf(chunk, offset)
@@ -143,7 +146,7 @@ export class LogTail {
     }
   }
 
-  /** `chunk`, the oldest one, went. */
+  /** Removes the chunks up to and including the evicted `chunk`. */
   readonly #evictTo = (chunk: TailChunk): void => {
     while (this.#from < this.#chunks.length && this.#chunks[this.#from]!.end <= chunk.end) {
       this.#chunks[this.#from++] = undefined
@@ -155,12 +158,12 @@ export class LogTail {
     this.#from = 0
   }
 
-  /** The first offset held, if any. */
+  /** The first offset in memory, if any. */
   get start(): Offset | undefined {
     return this.#chunks[this.#from]?.base
   }
 
-  /** Undefined when `from` is not in memory. `from` must be less than `below`. */
+  /** Returns undefined if `from` is not in memory. `from` must be less than `below`. */
   read(request: ReadRequest): StoredBytes | undefined {
     const last = this.#chunks.at(-1)
     if (last === undefined || request.from < last.base || request.from >= last.end) return this.#readChunks(request)
@@ -219,7 +222,7 @@ export class LogTail {
     return max
   }
 
-  /** Bytes at or above `from`, a batch border. */
+  /** The number of bytes at or above `from`, which must be a batch boundary. */
   bytesFrom(from: Offset): number {
     let bytes = 0
     for (let i = this.#chunks.length - 1; (this.#chunks[i]?.end ?? -1) > from; i--) {
@@ -242,7 +245,7 @@ export class LogTail {
   }
 }
 
-/** The batches of a chunk that belong into the answer. `whole`: the answer may go on in the next chunk. */
+/** Selects the batches of a chunk that belong in the read. `whole` is true if the read may continue in the next chunk. */
 function partOf(
   chunk: TailChunk,
   request: ReadRequest,
@@ -269,14 +272,14 @@ function partOf(
   return { at, bytes, next, whole: true }
 }
 
-/** Where the first batch lies that ends above `offset`. */
+/** Returns the byte position of the first batch that ends above `offset`. */
 function placeOfRead({ memory, from, to, readAt }: TailChunk, offset: Offset): number {
   let at = readAt > from && readAt < to && baseOffsetAt(memory, readAt) <= offset ? readAt : from
   while (at < to && lastOffsetAt(memory, at) < offset) at += batchBytesAt(memory, at)
   return at
 }
 
-/** Where the batch at `offset`, a batch border, lies in the chunk's memory. */
+/** Returns the byte position in the chunk of the batch that starts at `offset`, which must be a batch boundary. */
 function placeOf({ memory, from, to }: TailChunk, offset: Offset): number {
   let at = from
   while (at < to && baseOffsetAt(memory, at) < offset) at += batchBytesAt(memory, at)

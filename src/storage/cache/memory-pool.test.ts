@@ -1,4 +1,4 @@
-// Memory that is used again.
+// Tests buffer reuse in the memory pool.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -6,7 +6,7 @@ import { MemoryPool } from './memory-pool.ts'
 
 const MIB = 1024 * 1024
 
-test('memory is lent to one reader at a time, and used again', () => {
+test('a buffer is lent to one reader at a time, and then reused', () => {
   const buffers = new MemoryPool()
   const [one, two] = [buffers.lend(1000), buffers.lend(1000)]
   assert.equal(one.bytes.length, 1000)
@@ -30,7 +30,7 @@ test('no more than 16 MB are kept', () => {
   assert.equal(again.filter(({ bytes }) => known.has(bytes.buffer)).length, 16)
 })
 
-test('a new buffer is long enough, and a quarter longer at most', () => {
+test('a new buffer is long enough, and at most 25% longer than requested', () => {
   const pool = new MemoryPool()
   for (const length of [256, 257, 511, 512, 513, 16_383, 16_385, 1_000_000, MIB, MIB + 1]) {
     const taken = pool.take(length).length
@@ -38,7 +38,7 @@ test('a new buffer is long enough, and a quarter longer at most', () => {
   }
 })
 
-test('sizes that are no longer given back make room for those that are', () => {
+test('the least recently returned sizes are evicted first', () => {
   const pool = new MemoryPool()
   for (const memory of Array.from({ length: 16 }, () => pool.take(MIB))) pool.giveBack(memory)
   const small = pool.take(1000)
@@ -46,7 +46,7 @@ test('sizes that are no longer given back make room for those that are', () => {
   assert.equal(pool.take(1000), small)
 })
 
-test('room is made with as many sizes as it takes', () => {
+test('eviction continues across sizes until the pool is within its limit', () => {
   const pool = new MemoryPool(4096)
   const [one, two, three] = [pool.take(1024), pool.take(2048), pool.take(4096)]
   for (const memory of [one, two, three]) pool.giveBack(memory)
@@ -54,7 +54,7 @@ test('room is made with as many sizes as it takes', () => {
   assert.deepEqual(kept, [true, false, false])
 })
 
-test('the shortest free buffer is taken that is long enough, but none that is far too long', () => {
+test('the smallest sufficient free buffer is used, unless it is far too large', () => {
   const pool = new MemoryPool()
   const [small, short, middle, long] = [2048, MIB, 2 * MIB, 8 * MIB].map((size) => pool.take(size))
   for (const memory of [small!, short!, middle!, long!]) pool.giveBack(memory)

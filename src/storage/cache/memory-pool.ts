@@ -1,21 +1,24 @@
-// Memory for records that is used again once nobody reads it any more. With a new buffer for each read or append, V8 would collect the
-// garbage of its whole heap after every few dozen megabytes, which costs more than the reads and appends do.
+// A pool of reusable record buffers. With a new buffer for each read or append, V8 would run a full garbage collection every few
+// dozen megabytes, which costs more than the reads and appends themselves.
 
 export interface Lent {
-  /** As many bytes as were asked for; they hold whatever was there before. */
+  /** Exactly the requested number of bytes. They are not zeroed. */
   readonly bytes: Uint8Array
-  /** Gives the memory back. Nobody may look at it afterwards. Who never calls it leaves it to the garbage collector. */
+  /** Returns the buffer to the pool, after which it must not be used. If this is never called, the buffer is garbage collected. */
   readonly release: () => void
 }
 
 const KEPT_BYTES_USUALLY = 16 * 1024 * 1024
 const BUFFER_BYTES_MIN = 256
 const LARGE_BYTES_MIN = 64 * 1024
-/** Thousands of logs may each hold a small buffer, so those may waste less. */
+/** How many times larger than requested a reused buffer may be. Lower for small buffers, because thousands of logs may each hold one. */
 const OVERSIZE_MAX = { small: 2, large: 4 }
 
 export class MemoryPool {
-  /** The size that was given back longest ago comes first. Of each size the newest comes last: the processor's caches know it best. */
+  /**
+   * Free buffers by size, least recently returned size first. Each list is a stack, because the newest buffer is warmest in the CPU
+   * cache.
+   */
   readonly #free = new Map<number, Uint8Array[]>()
   #freeBytes = 0
   readonly #keptBytesMax: number
@@ -35,8 +38,8 @@ export class MemoryPool {
   }
 
   /**
-   * A new buffer may be a quarter longer than was asked for. A used one holds whatever was there before, and may be
-   * several times as long: where sizes vary, the pool would else drop buffers of one size while it makes new ones of another.
+   * Returns a buffer of at least `length` bytes. A new one may be 25% longer. A reused one is not zeroed and may be several times as
+   * long, because with varying sizes the pool would otherwise drop buffers of one size while allocating another.
    */
   take(length: number): Uint8Array {
     const least = sizeFor(length)
@@ -50,7 +53,7 @@ export class MemoryPool {
     return new Uint8Array(least)
   }
 
-  /** `memory` is what `take` gave. Nobody may look at it afterwards. */
+  /** Returns a buffer from `take` to the pool. It must not be used afterwards. */
   giveBack(memory: Uint8Array): void {
     const ofSize = this.#free.get(memory.length) ?? []
     ofSize.push(memory)
@@ -64,7 +67,7 @@ export class MemoryPool {
   }
 }
 
-/** There are four sizes from each power of two to the next. */
+/** Rounds up to a size class. There are four classes per power of two. */
 function sizeFor(length: number): number {
   if (length <= BUFFER_BYTES_MIN) return BUFFER_BYTES_MIN
   const step = 2 ** (29 - Math.clz32(length))

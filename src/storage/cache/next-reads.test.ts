@@ -1,4 +1,4 @@
-// What is read ahead for a reader that goes through a log, and when it must not be given out.
+// Tests read-ahead for sequential readers, and when its result must be discarded.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,10 +8,10 @@ import { SMALL_LOG } from '../testing/batches.ts'
 import { append, create, position, World } from '../testing/world.ts'
 
 const MIB = 1 << 20
-/** One batch fits. */
+/** A read size that fits one batch. */
 const STEP_BYTES = 4000
 
-/** Six batches are in a segment. A reader has had two of them, and the disk is at rest. */
+/** Sets up a segment with six batches, of which a reader has read two, and waits until the disk is idle. */
 async function afterTwoSteps(readAheadBytesMin = STEP_BYTES) {
   const world = new World()
   const store = await world.open({ tailCacheBytes: 0, readAheadBytesMin })
@@ -33,7 +33,7 @@ async function afterTwoSteps(readAheadBytesMin = STEP_BYTES) {
   return { world, store, log, batches, read, diskReads }
 }
 
-test('a reader that goes on finds its next step read, and no byte is read twice', async () => {
+test('a sequential reader is served from read-ahead, and no byte is read twice', async () => {
   const { world, batches, read, diskReads } = await afterTwoSteps()
   assert.equal(diskReads().length, 2)
   world.disk.holds = ({ operation }) => operation === 'read'
@@ -44,12 +44,12 @@ test('a reader that goes on finds its next step read, and no byte is read twice'
   assert.equal(diskReads().length, 5)
 })
 
-test('nothing is read ahead for small steps', async () => {
+test('small reads trigger no read-ahead', async () => {
   const { diskReads } = await afterTwoSteps(STEP_BYTES + 1)
   assert.equal(diskReads().length, 1)
 })
 
-test('what was read ahead is not given out after a truncation', async () => {
+test('read-ahead data is discarded after a truncation', async () => {
   const { world, store, log, read } = await afterTwoSteps()
   log.truncate(position(1, 2))
   log.startEpoch(asLeaderEpoch(2))
@@ -73,7 +73,7 @@ function waiting() {
   return { world, reads, begin }
 }
 
-test('it is given out once, and only where it answers the request', async () => {
+test('read-ahead data is served once, and only to a matching request', async () => {
   const { begin } = waiting()
   const take = begin()
   assert.deepEqual([await take(), await take()], [true, false])
@@ -84,7 +84,7 @@ test('it is given out once, and only where it answers the request', async () => 
   assert.equal(await begin({ fails: true })(), false)
 })
 
-test('16 MB wait at most, and only who stays away is pushed out', async () => {
+test('read-ahead holds at most 16 MB, and only unclaimed data expires', async () => {
   const { world, begin } = waiting()
   const takes = Array.from({ length: 17 }, () => begin())
   assert.equal(await takes[16]!(), false)

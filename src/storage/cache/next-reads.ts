@@ -1,25 +1,25 @@
-// What readers that go through a log in order will ask for next, read and checked while they are busy with what they got.
+// Read-ahead for sequential readers: their next range is read and verified while they process the previous one.
 
 import type { Timer, Timers } from '../../env/env.ts'
 import type { FileRead, ReadHint } from '../segments/read-batches.ts'
 import type { ReadRequest } from '../store.ts'
 
-/** None is begun that would take all of them beyond this. */
+/** The limit on the total size of read-ahead data. No read is started that would exceed it. */
 const WAITING_BYTES_MAX = 16 * 1024 * 1024
-/** What nobody has come for goes after so long. Nothing is pushed out earlier: with many readers all would be read twice. */
+/** Unclaimed data is dropped after this time. Nothing is evicted earlier, because with many readers everything would be read twice. */
 const PATIENCE_MS = 2_000
 
 export interface NextRead {
   readonly request: ReadRequest
-  /** It is expected to have so many bytes at most. */
+  /** The expected maximum size of the result. */
   readonly bytes: number
   readonly read: () => Promise<FileRead>
-  /** The log has changed in a way that makes the result worthless. */
+  /** Whether the log has changed in a way that invalidates the result. */
   readonly isStale: () => boolean
 }
 
 interface Begun extends NextRead {
-  /** It resolves to undefined where the read failed. */
+  /** Resolves to undefined if the read failed. */
   readonly result: Promise<FileRead | undefined>
   readonly expiry: Timer
 }
@@ -27,29 +27,29 @@ interface Begun extends NextRead {
 export class NextReads {
   readonly #timers: Pick<Timers, 'after'>
   readonly #bytesMin: number
-  /** They are kept by the place where they begin. */
+  /** Started reads, keyed by their start position. */
   readonly #waiting = new Map<ReadHint, Begun>()
   #bytes = 0
   #closed = false
 
-  /** Nothing is read ahead for who asks for fewer than `bytesMin`. */
+  /** Requests for fewer than `bytesMin` bytes get no read-ahead. */
   constructor(timers: Pick<Timers, 'after'>, bytesMin: number) {
     this.#timers = timers
     this.#bytesMin = bytesMin
   }
 
-  /** Where there is no room, nothing is read. */
+  /** Starts a read-ahead, unless it would exceed the memory limit. */
   begin(at: ReadHint, next: NextRead): void {
     if (this.#closed || next.request.maxBytes < this.#bytesMin) return
     if (this.#bytes + next.bytes > WAITING_BYTES_MAX) return
-    // Whoever comes for it reads these bytes again, and then hears what is wrong with them.
+    // Ignore errors. The reader repeats the read itself, and gets the error then.
     const result = next.read().catch(() => undefined)
     const expiry = this.#timers.after(PATIENCE_MS, () => this.#remove(at))
     this.#waiting.set(at, { ...next, result, expiry })
     this.#bytes += next.bytes
   }
 
-  /** Resolves to undefined where nothing was read from there that answers `request`. */
+  /** Claims the read-ahead at `at`. Resolves to undefined if there is none that satisfies `request`. */
   async take(at: ReadHint, request: ReadRequest): Promise<FileRead | undefined> {
     const next = this.#remove(at)
     if (next?.request.maxBytes !== request.maxBytes) return undefined
@@ -58,7 +58,7 @@ export class NextReads {
     return result.read.next <= request.below ? result : undefined
   }
 
-  /** No read is begun any more, so none opens a file again that the store has closed. */
+  /** Stops all read-ahead, so that none reopens a file that the store has closed. */
   close(): void {
     this.#closed = true
     for (const at of this.#waiting.keys()) this.#remove(at)

@@ -1,10 +1,10 @@
-// One append, until it is in a segment. A node holds up to some hundred thousand of them for seconds, so each is one flat object: views
-// and batch summaries are made from its memory when they are needed.
+// A piece is one append that is not in a segment yet. A node holds up to a few hundred thousand for seconds, so each is one flat
+// object. Views and batch summaries are derived from its memory on demand.
 
 import type { Offset } from '../../base/brand.ts'
 import { maxTimestampAt } from '../../records/batch-header.ts'
 
-/** Where a blob lies in the journal. */
+/** The location of a blob (the bytes of one append) in the journal. */
 export interface JournalPlace {
   readonly sequence: number
   readonly position: number
@@ -22,10 +22,10 @@ export interface Piece {
   /** The batches begin at index `at`. Empty until recovery has loaded them. */
   memory: Uint8Array
   at: number
-  /** The journal file and the position in it of the newest copy. */
+  /** The location of the newest copy in the journal: the file's sequence number, and the position in that file. */
   sequence: number
   position: number
-  /** Of the blob as it was journaled, before any truncation; 0 bytes until then. */
+  /** The size and CRC of the blob as journaled, before any truncation. The size is 0 until it is journaled. */
   blobBytes: number
   blobCrc: number
 }
@@ -51,10 +51,10 @@ export function storedPiece(batches: Batches, place: JournalPlace): Piece {
 
 export const dataOf = ({ memory, at, bytes }: Piece): Uint8Array => memory.subarray(at, at + bytes)
 
-/** The max timestamp of its first batch, by which Kafka tells a segment's age. */
+/** The max timestamp of the piece's first batch, which Kafka uses to determine a segment's age. */
 export const firstTimestampOf = ({ memory, at }: Piece): number => maxTimestampAt(memory, at)
 
-/** The bytes of consecutive pieces in few views: most pieces follow one another in memory. */
+/** Returns the bytes of consecutive pieces, merging those that are adjacent in memory (most are) into one view. */
 export function adjoined(pieces: readonly Piece[]): Uint8Array[] {
   const views: Uint8Array[] = []
   for (let i = 0; i < pieces.length;) {

@@ -1,11 +1,11 @@
-// The memory of a log's newest batches is used again, but never under a write of the journal.
+// Tests that tail memory is never reused while the journal is still writing it.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import { append, create, found, position, World } from '../testing/world.ts'
 
-/** Every append goes through the journal, which has room for all, and is written back after a second. */
+/** Every append goes through the journal, which has space for all of them, and is written back after a second. */
 const JOURNALED = {
   tailCacheBytes: 0,
   directBytesMin: 1 << 20,
@@ -15,13 +15,13 @@ const JOURNALED = {
   dirtyBytesMax: 1 << 20,
 }
 
-test('a batch that the log start passes in its own frame stays whole until that is written', async () => {
+test('a batch that the log start passes within the same frame stays intact until the frame is written', async () => {
   const world = new World()
   const store = await world.open(JOURNALED)
   const [passed, other] = [create(store, 'a'), create(store, 'b')]
   await world.do(store.flush())
   world.disk.holds = ({ operation, path }) => operation === 'write' && path.endsWith('.journal')
-  // The journal writes a batch of this size from where it lies.
+  // The journal writes a batch of this size without copying it.
   append(passed, 9000)
   passed.advanceLogStart(asOffset(1))
   await world.pass(100)
@@ -33,7 +33,7 @@ test('a batch that the log start passes in its own frame stays whole until that 
   assert.deepEqual([found(again, 'a').logStart, found(again, 'b').end.offset], [1, 1])
 })
 
-test('a chunk that a truncation cuts back to what is in the segment is held no longer', async () => {
+test('a chunk is no longer held once a truncation leaves only data that is in the segment', async () => {
   const world = new World()
   const store = await world.open(JOURNALED)
   const log = create(store)

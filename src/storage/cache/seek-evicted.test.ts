@@ -1,4 +1,4 @@
-// A search by time while the tail cache lets go of what it would find.
+// Tests a timestamp lookup that races with eviction from the tail cache.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -6,7 +6,7 @@ import { append, create, World } from '../testing/world.ts'
 
 const LARGE_LOG = { segmentBytes: 1 << 20, segmentMs: 1_000_000_000, indexIntervalBytes: 1 << 29 }
 
-test('a search by time finds what leaves memory while it reads a file', async () => {
+test('a timestamp lookup finds a batch that is evicted while it reads a file', async () => {
   const world = new World()
   const store = await world.open({
     tailCacheBytes: 40_000,

@@ -1,42 +1,42 @@
-// The memory that the recent batches of all logs take. What is in the journal only must be here (it is held); what is in a segment
-// file too (it is clean) stays until the node's bound is reached, the oldest going first. Small held chunks, which stay for seconds,
-// displace clean ones from up to three quarters of the cache.
+// The memory for the recent batches of all logs. Data that is only in the journal must stay here ("held"). Data that is also in a
+// segment file ("clean") stays until the node's limit is reached, and is evicted oldest first. Small held chunks, which stay for
+// seconds, displace clean ones from up to three quarters of the cache.
 //
-// The memory of a chunk is used again only where all of this holds; in every other case it is left to the garbage collector:
-// - an extent record has made it clean, so no write of the journal or of a segment has its bytes any more;
-// - it went for the bound's sake;
-// - everybody who has read from it has given it back.
+// A chunk's memory is reused only if all of the following hold. Otherwise it is left to the garbage collector.
+// - An extent record has made it clean, so no journal or segment write references it any more.
+// - It was evicted because of the size limit.
+// - Every reader has released it.
 
 import type { Offset } from '../../base/brand.ts'
 import { MemoryPool } from './memory-pool.ts'
 
-/** What a chunk costs beside its memory: objects, the buffer's own parts, and slots. */
+/** The estimated memory overhead of a chunk: its objects, buffer bookkeeping and array entries. */
 const CHUNK_OVERHEAD_BYTES = 384
-/** What an append costs beside its bytes until they are in a segment: its piece, and its entry in a checkpoint. */
+/** The estimated memory overhead of an append until it is in a segment: its piece and its checkpoint entry. */
 export const APPEND_OVERHEAD_BYTES = 200
-/** A chunk is made for several appends only up to this size. A larger one holds one large append. */
+/** The maximum size of a chunk that several appends share. A larger chunk holds a single append. */
 export const SHARED_BYTES_MAX = 64 * 1024
-/** Held small chunks vary by a quarter of the tails' limit, and the large appends in flight by tens of megabytes. */
+/** Pool sizes that cover normal fluctuation: a quarter of the tails' limit for small chunks, and tens of megabytes for large appends. */
 const POOLED_BYTES_MAX = { small: 16 * 1024 * 1024, large: 64 * 1024 * 1024 }
 const NO_BYTES = new Uint8Array(0)
 
-/** Whole batches of one log that follow one another, in one buffer. */
+/** Consecutive whole batches of one log, in one buffer. */
 export class TailChunk {
   base: Offset
   end: Offset
-  /** It is empty once the chunk is gone: a list may still have the chunk, and must not hold on to the bytes. */
+  /** Emptied when the chunk is removed, so that a list that still references the chunk does not retain the bytes. */
   memory: Uint8Array
-  /** The batches lie between these places of the memory. */
+  /** The byte range of `memory` that holds the batches. */
   from = 0
   to = 0
-  /** The last read began here. Most reads begin there or a little behind, and need not walk through what lies before. */
+  /** Where the last read began. Most reads begin there or shortly after, and need not scan from the start. */
   readAt = 0
   state: 'held' | 'clean' | 'gone' = 'held'
-  /** This much is counted for it. */
+  /** The bytes that this chunk counts against the cache. */
   costBytes: number
-  /** False: nothing is added to it, and its memory is never used again, since a write may still have its bytes. */
+  /** If false, nothing is appended to the chunk and its memory is never reused, because a write may still reference it. */
   isPooled: boolean
-  /** So many reads have not given it back. */
+  /** The number of reads that have not released the chunk. */
   readers = 0
   readonly onEvicted: (chunk: TailChunk) => void
 
@@ -58,7 +58,7 @@ export class TailCache {
   readonly #smallPool = new MemoryPool(POOLED_BYTES_MAX.small)
   readonly #largePool = new MemoryPool(POOLED_BYTES_MAX.large)
   readonly #bytesMax: number
-  /** In the order in which they became evictable; those gone meanwhile are skipped. Slots before `#cleanFrom` are empty. */
+  /** The eviction queue, oldest first. Chunks already removed are skipped. Entries before `#cleanFrom` are undefined. */
   #clean: (TailChunk | undefined)[] = []
   #cleanFrom = 0
   #cleanBytes = 0
@@ -88,7 +88,7 @@ export class TailCache {
     this.#evict()
   }
 
-  /** A held chunk has got the bytes of one more append. */
+  /** Accounts for the overhead of one more append to a held chunk. */
   appended(chunk: TailChunk): void {
     chunk.costBytes += APPEND_OVERHEAD_BYTES
     this.#heldBytes += APPEND_OVERHEAD_BYTES
@@ -103,7 +103,7 @@ export class TailCache {
     this.#evict()
   }
 
-  /** Its memory is left to the garbage collector. */
+  /** Removes the chunk and leaves its memory to the garbage collector. */
   drop(chunk: TailChunk): void {
     chunk.isPooled = false
     this.#remove(chunk)

@@ -1,4 +1,4 @@
-// What compaction wrote anew is forgotten in memory, however many chunks there are.
+// Tests that data rewritten by compaction is dropped from the tail cache, however many chunks it spans.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -12,7 +12,7 @@ test('every clean chunk below the offset is forgotten, however many there are', 
   const tail = new LogTail(new TailCache(1 << 30))
   const count = 200
   for (let i = 0; i < count; i++) {
-    // Several share a chunk, and the offset lies inside of one.
+    // Several batches share a chunk, and the offset falls inside a chunk.
     const batch = testBatch({ baseOffset: i, epoch: 1, payloadBytes: 10_000 })
     tail.append(batch, [...summarizeBatches(batch)])
   }

@@ -35,7 +35,7 @@ async function opened(count: number, options: Partial<OpenStoreOptions> = {}) {
   return { world, store, logs, writebacks }
 }
 
-/** A log whose writeback hangs, and whose last append waits for it. */
+/** Sets up a log whose writeback hangs, and whose last append waits for it. */
 async function heldBack(options: Partial<OpenStoreOptions> = {}) {
   const { world, store, logs } = await opened(1, options)
   const log = logs[0]!
@@ -64,7 +64,7 @@ test('above the limit, appends wait for writebacks, but votes and metadata do no
   assert.deepEqual(await world.read(found(await world.open(OPTIONS), 'log-0')), Buffer.concat(sent))
 })
 
-test('appends that keep coming are refused at the bound of memory, however small they are', async () => {
+test('a stream of appends is rejected at the memory limit, however small they are', async () => {
   const { world, store, log } = await heldBack()
   assert.throws(() => {
     while (store.stats().tailCacheBytes < 2 * LIMIT + 8 * KIB) append(log, 1)

@@ -12,15 +12,15 @@ import type { StoreEnv, StoreOptions } from '../options.ts'
 import type { Space } from '../directory/space.ts'
 import { APPEND_OVERHEAD_BYTES } from './tail-cache.ts'
 
-/** Short tails spend their time in trips to the thread pool and not on bytes, so many of them are written at once. */
+/** Short tails are dominated by thread pool round trips rather than bytes, so many are written concurrently. */
 const WRITEBACKS_AT_ONCE = 16
 /** Writeback starts when the tails take this share of their limit. */
 const START_SHARE = 3 / 4
 /** A round of writebacks frees this share of the limit. The smaller it is, the longer the other tails can grow. */
 const ROUND_SHARE = 1 / 32
-/** Per `idleWritebackMs`. When a large topic falls idle, its partitions must not occupy the disk all at once. */
+/** The limit per `idleWritebackMs`, so that the partitions of a large topic that falls idle don't all hit the disk at once. */
 const IDLE_WRITEBACKS_MAX = 64
-/** Its multiples spread evenly over the unit interval. */
+/** The multiples of this number, modulo 1, spread evenly over the unit interval. */
 const GOLDEN_RATIO = 0.618034
 
 export interface WritebacksDeps extends Pick<StoreEnv, 'clock' | 'timers'> {
@@ -29,7 +29,7 @@ export interface WritebacksDeps extends Pick<StoreEnv, 'clock' | 'timers'> {
   readonly files: LogFiles
   readonly space: Space
   readonly logs: () => Iterable<Log>
-  /** The appends that `holdsBackAppends` delayed may go on. */
+  /** Resumes the appends that `holdsBackAppends` delayed. */
   readonly resumeAppends: () => void
   readonly onError: (error: unknown) => void
 }
@@ -37,7 +37,7 @@ export interface WritebacksDeps extends Pick<StoreEnv, 'clock' | 'timers'> {
 export class Writebacks {
   readonly #deps: WritebacksDeps
   readonly #queued = new Set<Log>()
-  /** Logs that keep a journal file from being recycled, with whom to tell after their writeback. */
+  /** Logs that keep a journal file from being recycled, each with the callback to run after its writeback. */
   readonly #awaited = new Map<Log, () => void>()
   #running = 0
   #runningBytes = 0
@@ -49,10 +49,10 @@ export class Writebacks {
     this.#deps = deps
   }
 
-  /** After each group commit. */
+  /** Called after each group commit, to queue the writebacks that are due. */
   committed(commits: readonly LogCommit[]): void {
     for (const { log } of commits) {
-      // A tail keeps its size during its writeback, and must not be queued again for that.
+      // A tail keeps its size during its writeback, so `canWriteBack` prevents it from being queued twice.
       const isDue = log.state.tailBytes >= this.#tailBytesMax(log)
       if (isDue && this.#deps.files.canWriteBack(log)) this.#queued.add(log)
       if (log.state.tailBytes > 0) this.#armIdleTimer()
@@ -93,7 +93,7 @@ export class Writebacks {
     await Promise.all(written)
   }
 
-  /** To be called whenever a log's files may have become free. */
+  /** Starts queued writebacks. Call it whenever a log's files may have become free. */
   start(): void {
     for (const log of this.#queued) {
       if (!this.#mayBegin()) break
@@ -104,7 +104,7 @@ export class Writebacks {
         this.#queued.delete(log)
         this.#write(log).catch(this.#deps.onError)
       } else if (log.files.written !== undefined) {
-        // Its extents wait for journal space, so the recycling that makes space must not wait for them here.
+        // The log's extent records are waiting for journal space, so the recycling that frees that space must not wait for this log.
         this.#notify(log)
       }
     }
@@ -113,7 +113,7 @@ export class Writebacks {
     this.#deps.resumeAppends()
   }
 
-  /** For a store that accepts nothing any more. Writes back every tail, but begins none after `untilMs`. */
+  /** Writes back every tail at shutdown, once the store accepts no more writes. Starts no writeback after `untilMs`. */
   async close(untilMs: number): Promise<void> {
     const { files, clock } = this.#deps
     this.#stopped = true
@@ -135,7 +135,10 @@ export class Writebacks {
     return this.#running > 0 && space.dirtyBytes > space.backpressureBytes && !space.full
   }
 
-  /** It differs from log to log: the partitions of a topic fill at the same rate, and would otherwise all be written back together. */
+  /**
+   * The log's writeback threshold. It is jittered, because a topic's partitions fill at the same rate and would be written back
+   * together.
+   */
   #tailBytesMax(log: Log): number {
     const multiple = (log.incarnation - 1) * GOLDEN_RATIO
     return this.#deps.options.writebackBytes * (1 - (multiple - Math.floor(multiple)) / 4)
@@ -175,7 +178,7 @@ export class Writebacks {
     const { space, files, logs } = this.#deps
     let bytes = space.dirtyBytes - this.#runningBytes
     if (bytes <= space.dirtyBytesMax * START_SHARE) return
-    // A log that is being written would keep others from being chosen, and then be written again for a few bytes.
+    // Skip logs that are being written back. They would displace other candidates, and then be written again for only a few bytes.
     for (const log of this.#ranked([...logs()].filter((each) => files.canWriteBack(each)))) {
       if (bytes <= this.#targetBytes) return
       bytes -= memoryOf(log)
@@ -183,7 +186,7 @@ export class Writebacks {
     }
   }
 
-  /** By size times age. By size alone, the short tails of quiet logs would occupy memory and old journal files indefinitely. */
+  /** Sorts logs by tail size times age. By size alone, the short tails of quiet logs would pin memory and old journal files forever. */
   #ranked(logs: readonly Log[]): Log[] {
     const { slots } = this.#deps
     return logs
@@ -204,7 +207,7 @@ export class Writebacks {
     const { clock, options, logs } = this.#deps
     const nowMs = clock.monotonicMs()
     const dirty = [...logs()].filter((log) => log.state.tailBytes > 0)
-    // The same sum as the timer's: a difference may round the other way, and cost a whole further interval.
+    // Add as the timer does. Subtracting could round the other way and cost a whole extra interval.
     const idle = dirty.filter((log) => log.durableState.lastCommitMs + options.idleWritebackMs <= nowMs)
     const chosen = this.#ranked(idle).slice(0, IDLE_WRITEBACKS_MAX)
     for (const log of chosen) this.#queued.add(log)
@@ -213,7 +216,7 @@ export class Writebacks {
   }
 }
 
-/** About what a writeback of the log frees. */
+/** Estimates the memory that a writeback of the log frees. */
 function memoryOf({ state }: Log): number {
   return state.tailBytes + state.tail.length * APPEND_OVERHEAD_BYTES
 }

@@ -1,5 +1,5 @@
-// Makes a data directory, or finds out whose it is. A directory counts as formatted once its identity file is there; it is
-// written last, so what a format that was interrupted left behind holds nothing and is written over.
+// Formats a data directory, or reads the identity of an existing one. A directory counts as formatted once its identity file exists.
+// That file is written last, so an interrupted format leaves no data behind, and is simply redone.
 
 import type { LevelRange } from '../../base/format-level.ts'
 import type { Disk } from '../../env/disk.ts'
@@ -12,7 +12,7 @@ import { NodeState } from '../journal/node-state.ts'
 import type { StoreEnv } from '../options.ts'
 import { StoreError } from '../store.ts'
 
-/** Whose directory it is, durable. A new one is of the first level that this build knows, until it hears of a later one. */
+/** Returns the directory's durable identity, formatting it if needed. A new directory starts at this build's lowest feature level. */
 export async function openDirectory(env: StoreEnv, directory: string, known: LevelRange): Promise<Identity> {
   const existing = await readIdentity(env.disk, directory, known)
   if (existing !== undefined) return existing
@@ -20,7 +20,7 @@ export async function openDirectory(env: StoreEnv, directory: string, known: Lev
   return format(env, directory, known.min)
 }
 
-/** Without its identity. Durable when it resolves. */
+/** Creates the folders and an empty checkpoint, but not the identity file. Durable when it resolves. */
 export async function formatEmpty(disk: Disk, directory: string): Promise<void> {
   await disk.makeDirectory(`${directory}/journal`)
   await disk.makeDirectory(`${directory}/logs`)
@@ -34,15 +34,15 @@ async function format(env: StoreEnv, directory: string, level: number): Promise<
   const { disk } = env
   await formatEmpty(disk, directory)
   const identity = { directoryId: newDirectoryId(env.random), level }
-  // Before the identity: where that is found, nothing above it needs care again.
+  // Sync the parents first, so that an existing identity file implies that they are durable.
   await syncParents(disk, directory)
   await writeIdentity(disk, directory, identity)
   return identity
 }
 
 /**
- * A checkpoint or a log's folder that a format could not have left means that the identity was lost, not that nothing is there.
- * Recovery would delete every log that the new, empty journal does not know.
+ * Throws if the directory has a checkpoint or log folder that formatting can't have left, which means that the identity file was
+ * lost. Formatting would be unsafe, because recovery deletes every log that the new, empty journal does not know.
  */
 async function refuseData(disk: Disk, directory: string): Promise<void> {
   let generation: number | undefined
@@ -62,7 +62,7 @@ async function refuseData(disk: Disk, directory: string): Promise<void> {
   )
 }
 
-/** Those above the directory that may have been made for it: none that this process may not read. */
+/** Fsyncs the directory's ancestors, which may have just been created. Stops at the first one that this process may not read. */
 async function syncParents(disk: Disk, directory: string): Promise<void> {
   for (let at = directory; at !== '/' && at !== '';) {
     at = at.slice(0, at.lastIndexOf('/')) || '/'

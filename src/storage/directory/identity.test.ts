@@ -1,4 +1,4 @@
-// Whose directory it is and which formats may be in it, as every start asks first.
+// Tests the identity file, which every startup checks first for the directory's owner and feature level.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import { openStore, type OpenStoreOptions } from '../open-store.ts'
 import { StoreError, type Store } from '../store.ts'
 import { SMALL_STORE } from '../testing/batches.ts'
 
-/** One machine; `open` boots it where it does not run. */
+/** A simulated machine. `open` boots it if it is not running. */
 class Machine {
   readonly #simulation = new Simulation(1)
   readonly host: SimHost = this.#simulation.host('node')
@@ -24,7 +24,7 @@ class Machine {
   }
 }
 
-test('an identity file of a newer version, or a damaged one, is refused', async () => {
+test('an identity file that is damaged or of a newer version is rejected', async () => {
   for (const [text, message] of [
     ['{"format":"chronik-data","version":4,"directoryId":"x"}', /newer/],
     ['{"format":"chronik-data","version":3,"level":2,"directoryId":"x","crc":1}', /not a valid identity/],
@@ -43,7 +43,7 @@ test('an identity file of a newer version, or a damaged one, is refused', async 
   }
 })
 
-test('a directory says its level: builds that know it go on, earlier and later ones refuse it', async () => {
+test('only builds that support the feature level of a directory can open it', async () => {
   const machine = new Machine()
   const store = await machine.open()
   assert.equal(store.level, 1)
@@ -62,7 +62,7 @@ test('a directory says its level: builds that know it go on, earlier and later o
   assert.equal((await machine.open({ levels: { min: 2, max: 3 } })).level, 2)
 })
 
-test('who closes the store leaves nobody writing its identity', async () => {
+test('closing the store waits for pending identity writes', async () => {
   const machine = new Machine()
   const store = await machine.open()
   machine.host.faults.syncSlowness = 100
@@ -73,7 +73,7 @@ test('who closes the store leaves nobody writing its identity', async () => {
   assert.deepEqual(order, ['raised', 'closed'])
 })
 
-test('a new directory is of the first level that its build knows', async () => {
+test('a new directory starts at the lowest feature level that its build supports', async () => {
   assert.equal((await new Machine().open({ levels: { min: 2, max: 3 } })).level, 2)
 })
 

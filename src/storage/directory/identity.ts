@@ -1,6 +1,5 @@
-// The data directory's identity: a random id that is durable before anything else happens and never changes (law R6), and the level of
-// formats that may be in the directory. The file is written last when a directory is formatted: where it is missing, nothing was ever
-// accepted.
+// The data directory's identity file. It holds a random id, which is durable before anything else happens and never changes (law R6),
+// and the feature level of the directory's contents. Formatting writes it last, so if it is missing, no write was ever accepted.
 
 import { crc32c } from '../../base/crc32c.ts'
 import { Level, levelProblem, type LevelRange } from '../../base/format-level.ts'
@@ -11,7 +10,7 @@ import { StoreError } from '../store.ts'
 
 export const IDENTITY_FILE = 'chronik.json'
 const FORMAT = 'chronik-data'
-/** Of the data directory as a whole. The last one says its level; those before it are of the first. */
+/** The format version of the whole data directory. This version stores the feature level; earlier ones imply the first level. */
 export const STORAGE_VERSION = 3
 const VERSION_OF_FIRST_LEVEL = 2
 
@@ -20,7 +19,7 @@ export interface Identity {
   readonly level: number
 }
 
-/** Undefined when the directory was not formatted. Fails with StoreError where this build can't work with what is there. */
+/** Returns undefined if the directory is not formatted. Throws StoreError if the file is invalid or this build can't use the directory. */
 export async function readIdentity(disk: Disk, directory: string, known: LevelRange): Promise<Identity | undefined> {
   const path = `${directory}/${IDENTITY_FILE}`
   const bytes = await readFileIfThere(disk, path)
@@ -38,7 +37,7 @@ export async function readIdentity(disk: Disk, directory: string, known: LevelRa
   return found
 }
 
-/** At the first level it is what builds without levels write and read; they refuse every later one. */
+/** At the first feature level, writes the format that builds without feature levels can read. They reject all later levels. */
 export async function writeIdentity(disk: Disk, directory: string, { directoryId, level }: Identity): Promise<void> {
   const version = level === Level.FIRST ? VERSION_OF_FIRST_LEVEL : STORAGE_VERSION
   const crc = crcOf(version, directoryId, level)
@@ -52,7 +51,7 @@ function crcOf(version: number, directoryId: string, level: number): number {
   return crc32c(new TextEncoder().encode(`${FORMAT} ${version}${said} ${directoryId}`))
 }
 
-/** 128 random bits as Kafka writes its ids: base64 for URLs, not starting with a dash. */
+/** Returns 128 random bits in Kafka's id format: base64url, not starting with a dash. */
 export function newDirectoryId(random: Random): string {
   for (;;) {
     const id = Buffer.from(random.bytes(16)).toString('base64url')
@@ -65,7 +64,7 @@ function parse(text: string): (Identity & { readonly version: number }) | undefi
   try {
     value = JSON.parse(text)
   } catch {
-    // Reported by the caller, with the path.
+    // The caller reports the error, together with the path.
     return undefined
   }
   if (typeof value !== 'object' || value === null) return undefined
@@ -76,7 +75,7 @@ function parse(text: string): (Identity & { readonly version: number }) | undefi
   if (fields.get('format') !== FORMAT) return undefined
   if (typeof version !== 'number' || typeof directoryId !== 'string') return undefined
   if (typeof level !== 'number') return undefined
-  // A newer version is refused by its number, whatever else it may hold.
+  // Skip the CRC of a newer version, which the caller rejects by its number alone.
   const isReadable = version <= STORAGE_VERSION
   if (isReadable && fields.get('crc') !== crcOf(version, directoryId, level)) return undefined
   return { version, directoryId, level }

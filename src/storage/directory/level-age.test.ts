@@ -1,4 +1,4 @@
-// For how long the latest level has been known on a directory: over restarts, and never over the start of an older build.
+// Tests how long a directory's builds have supported the latest feature level. The count survives restarts, but an older build resets it.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import { World } from '../testing/world.ts'
 
 const levels = (max: number) => ({ levels: { min: 1, max } })
 
-test('a restart goes on from what was counted; time in which nothing ran does not count', async () => {
+test('the count resumes after a restart, and excludes downtime', async () => {
   const world = new World()
   let store = await world.open(levels(2))
   await world.pass(50_000)
@@ -17,7 +17,7 @@ test('a restart goes on from what was counted; time in which nothing ran does no
   await world.pass(500_000)
   store = await world.open(levels(2))
   assert.ok(store.levelAge.ms >= 50_000 && store.levelAge.ms < 51_000, `${store.levelAge.ms}`)
-  // A kill loses a tenth and a second at most.
+  // A kill loses at most 10% of the count plus one second.
   for (let seconds = 0; seconds < 100; seconds++) {
     await world.pass(1_000)
     await world.do(store.levelAge.keep())
@@ -28,9 +28,9 @@ test('a restart goes on from what was counted; time in which nothing ran does no
   await world.do(store.close())
 })
 
-test('another build in between begins the time anew, whether it knows of levels or not', async () => {
+test('running another build in between resets the count, whether or not it supports feature levels', async () => {
   const world = new World()
-  /** Returns what had been counted when it started. */
+  /** Runs a build, and returns the count that it started with. */
   const run = async (max: number, { keeps = true } = {}): Promise<number> => {
     const store = await world.open(levels(max))
     const { ms } = store.levelAge
@@ -48,7 +48,7 @@ test('another build in between begins the time anew, whether it knows of levels 
   assert.ok((await run(2)) < 1_000)
 })
 
-test('what was written down and is damaged, or of another version, begins anew', async () => {
+test('the count resets if its file is damaged or has another version', async () => {
   const world = new World()
   const version = '{"format":"chronik-level-age","version":'
   for (const text of ['{"ms":9', `${version}2`, `${version}1,"level":2,"ms":9`]) {
@@ -68,7 +68,7 @@ test('what was written down and is damaged, or of another version, begins anew',
   }
 })
 
-test('a disk that can not read it back begins anew, and the node starts', async () => {
+test('the count resets if its file is unreadable, and the node still starts', async () => {
   const world = new World()
   let store = await world.open(levels(2))
   await world.pass(50_000)

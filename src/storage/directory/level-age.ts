@@ -1,7 +1,8 @@
-// For how long the builds that ran on a data directory have known the latest level of formats (`base/format-level.ts`), restarts apart:
-// the cluster goes on to that level once all of its nodes have for a while. Time is counted, not read from a calendar, which may jump.
+// Tracks how long the builds that ran on a data directory have supported the latest feature level (`base/format-level.ts`), across
+// restarts. The cluster upgrades to that level once all nodes have supported it for a while. Uptime is summed, because the wall clock
+// may jump.
 //
-// Whether an older build ran in between is told by the journal: each start of any build begins a generation of its own.
+// The journal reveals whether an older build ran in between, because every startup of any build begins a new generation.
 
 import { crc32c } from '../../base/crc32c.ts'
 import type { Disk } from '../../env/disk.ts'
@@ -10,37 +11,37 @@ import { isDiskError, readFileIfThere, writeFileWhole } from '../files.ts'
 import { type Generation, sameGeneration } from '../journal/journal-frame.ts'
 
 export const LEVEL_AGE_FILE = 'level-age.json'
-/** Beside the journal: set aside with it where it is damaged, and passed over by builds that don't know of it. */
+/** The file lives in the journal's folder, so it is set aside along with a damaged journal. Builds that don't know it ignore it. */
 const folderIn = (directory: string): string => `${directory}/journal`
 const FORMAT = 'chronik-level-age'
 const VERSION = 1
-/** A kill loses at most so much of what was counted, and a second. */
+/** A kill loses at most this fraction of the count, plus `LOST_MS_MAX`. */
 const LOST_SHARE_MAX = 0.1
 const LOST_MS_MAX = 1_000
 
 interface Counted {
   readonly level: number
   readonly ms: number
-  /** Of the start that counted. */
+  /** The journal generation of the run that wrote the count. */
   readonly generation: Generation
 }
 
 export interface LevelAgeOptions {
   readonly env: { readonly disk: Disk; readonly clock: Clock }
   readonly directory: string
-  /** The latest that this build knows. */
+  /** The latest feature level that this build supports. */
   readonly level: number
-  /** Of this start, and of the one before, whichever build that was. */
+  /** The journal generations of this run and of the previous one, whichever build that was. */
   readonly generation: Generation
   readonly previous: Generation
 }
 
 export class LevelAge {
   readonly #options: LevelAgeOptions
-  /** Before this start. */
+  /** The time counted before this run. */
   readonly #countedMs: number
   readonly #startedMs: number
-  /** At this age it is written down again. */
+  /** The age at which the count is next persisted. */
   #nextMs = 0
   #writing: Promise<void> | undefined
 
@@ -61,14 +62,14 @@ export class LevelAge {
     return this.#countedMs + this.#options.env.clock.monotonicMs() - this.#startedMs
   }
 
-  /** To be called now and then while it matters: has the next start go on from here. */
+  /** Persists the count if that is due, so that the next run resumes from it. Call it periodically while the count matters. */
   async keep(): Promise<void> {
     const { ms } = this
     if (ms < this.#nextMs || this.#writing !== undefined) return
     const { env, directory, level, generation } = this.#options
     const bytes = encode({ level, ms: Math.floor(ms), generation })
     const writing = writeFileWhole(env.disk, folderIn(directory), LEVEL_AGE_FILE, bytes)
-    // Whoever asked hears of a failure.
+    // The caller gets the error from the `await` below.
     this.#writing = writing.catch(() => undefined)
     try {
       await writing
@@ -78,13 +79,13 @@ export class LevelAge {
     }
   }
 
-  /** Nothing is written any more once it resolves, unless `keep` is called again. */
+  /** Resolves when no write is in progress. Only another call to `keep` starts a new one. */
   async idle(): Promise<void> {
     await this.#writing
   }
 }
 
-/** Undefined where it can't be read: the time begins anew, and the cluster waits for longer. */
+/** Returns undefined if the file can't be read. The count then restarts, which only delays the upgrade. */
 async function readCounted(disk: Disk, path: string): Promise<Counted | undefined> {
   try {
     const bytes = await readFileIfThere(disk, path)
@@ -104,7 +105,7 @@ function crcOf({ level, ms, generation: { number, salt } }: Counted): number {
   return crc32c(new TextEncoder().encode([FORMAT, VERSION, level, ms, number, salt].join(' ')))
 }
 
-/** Undefined where it is damaged or of another version. */
+/** Returns undefined if the content is damaged or has another version. */
 function parse(text: string): Counted | undefined {
   let value: unknown
   try {

@@ -1,4 +1,4 @@
-// What a node remembers of data directories that took the place of lost ones (law R6).
+// Tests a node's record of the data directories that replaced lost ones (law R6).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -15,7 +15,7 @@ async function world() {
   return { simulation, host, disk }
 }
 
-test('the last of each counts, and is still known after a power cut', async () => {
+test('the latest replacement of each voter wins, and survives a power cut', async () => {
   const { simulation, host, disk } = await world()
   const known = await simulation.settle(ReplacedDirectories.open(disk, '/data'))
   assert.equal(known.current('a'), 'a')
@@ -30,7 +30,7 @@ test('the last of each counts, and is still known after a power cut', async () =
   )
 })
 
-test('what is not known to be durable is not said', async () => {
+test('a replacement is not reported until it is durable', async () => {
   const { simulation, host, disk } = await world()
   const known = await simulation.settle(ReplacedDirectories.open(disk, '/data'))
   const end = host.faults.add({ operation: 'sync', code: 'EIO', times: 1 })
@@ -41,7 +41,7 @@ test('what is not known to be durable is not said', async () => {
   assert.deepEqual(known.all, ['a+1.x'])
 })
 
-test('a file that fails its check, or is of a later version, is refused', async () => {
+test('a file with a bad checksum or a newer version is rejected', async () => {
   const { simulation, disk } = await world()
   const refused = [
     ['{', /can't be read/],

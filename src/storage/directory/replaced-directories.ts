@@ -1,5 +1,5 @@
-// Which data directories took the place of lost ones (law R6), as this node knows it: what comes from an older one counts no more,
-// should a disk turn up again that was given up. Durable before anybody is told.
+// This node's record of the data directories that replaced lost ones (law R6). If an abandoned disk reappears, whatever comes from it
+// is ignored. A replacement is durable before it is reported.
 
 import { crc32c } from '../../base/crc32c.ts'
 import { generationOf, voterOf } from '../../base/directory-id.ts'
@@ -22,7 +22,7 @@ export class ReplacedDirectories {
     this.#directory = directory
   }
 
-  /** Fails with StoreError `corrupt`. */
+  /** Throws StoreError `corrupt` if the file is damaged or has a newer version. */
   static async open(disk: Disk, directory: string): Promise<ReplacedDirectories> {
     const found = new ReplacedDirectories(disk, directory)
     const path = `${directory}/${REPLACED_FILE}`
@@ -31,20 +31,20 @@ export class ReplacedDirectories {
     return found
   }
 
-  /** The last of each. */
+  /** The latest replacement directory id of each voter. */
   get all(): readonly string[] {
     return [...this.#byVoter.values()]
   }
 
-  /** The directory that counts for the voter. */
+  /** Returns the voter's current directory id. */
   current(voter: string): string {
     return this.#byVoter.get(voter) ?? voter
   }
 
-  /** Durable when it resolves. What is older than what is known, or as old, changes nothing. */
+  /** Records replacements, ignoring those that are not newer than the known ones. Durable when it resolves. */
   accept(directoryIds: readonly string[]): Promise<void> {
     const written = this.#writing.then(() => this.#write(directoryIds))
-    // Whoever asked hears of a failure; the next one tries anew.
+    // Only this caller gets the error. The next write starts afresh.
     this.#writing = written.catch(() => undefined)
     return written
   }

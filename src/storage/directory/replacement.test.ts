@@ -1,6 +1,6 @@
-// What replication asks of a store beyond appends: logs that are replaced as a whole, histories that are replaced from a
-// position on, log starts that a leader decides, and what must be as durable as a log's existence. Crashes come at every
-// step of the disk operations that an acceptance causes.
+// Tests what replication needs from the store besides appends: installs that replace a whole log, truncations that replace a suffix,
+// log start offsets set by a leader, and state that must be as durable as the log itself. Crashes are injected at every disk
+// operation.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -18,7 +18,7 @@ const entriesOf = (log: StoredLog): number[][] => log.epochs.entries.map(({ epoc
 
 const LARGE = SMALL_STORE.directBytesMin + 500
 
-test('an install replaces the whole log; durable waits for it, appends may follow at once', async () => {
+test('an install replaces the whole log, holds back the durable end, and allows appends at once', async () => {
   const world = new World()
   const store = await world.open()
   const log = create(store)
@@ -70,7 +70,7 @@ test('an install replaces the whole log; durable waits for it, appends may follo
 
 for (const how of ['kill', 'cut'] as const) {
   for (const at of [0, 2, 4, 9]) {
-    test(`an install at ${at} is there as a whole or not at all, ${how} at any step`, async () => {
+    test(`an install at ${at} is atomic, ${how} at any step`, async () => {
       for (let step = 0; ; step++) {
         const world = new World(step)
         const store = await world.open()
@@ -97,7 +97,7 @@ for (const how of ['kill', 'cut'] as const) {
           if (!crashed) assert.equal(count, 3)
           assert.deepEqual(bytes, Buffer.concat(fresh.slice(0, count)), `step ${step}`)
         }
-        // What comes now goes into files of the same names.
+        // New appends go into files with the same names.
         again.startEpoch(asLeaderEpoch(9))
         const more = Buffer.concat([bytes, append(again, LARGE)])
         await world.simulation.run({ untilMs: world.simulation.nowMs + 200 })
@@ -109,7 +109,7 @@ for (const how of ['kill', 'cut'] as const) {
   }
 }
 
-test('after an install the first batch may be the one inside of which the log starts', async () => {
+test('the first batch after an install may straddle the log start offset', async () => {
   for (const bytes of [50, LARGE]) {
     for (const cut of ['lose', 'keep', 'mix'] as const) {
       const world = new World()
@@ -140,7 +140,7 @@ test('after an install the first batch may be the one inside of which the log st
   assert.throws(() => log.append(below, summarizeBatches(below)), /batch at 39, the end is 41/)
 })
 
-test('a read that an install overtakes is out of range, or right', async () => {
+test('a read that races with an install is either correct or out of range', async () => {
   const world = new World()
   const store = await world.open({ tailCacheBytes: 1 })
   const log = create(store)
@@ -161,7 +161,7 @@ test('a read that an install overtakes is out of range, or right', async () => {
   assert.equal(sought, 2)
 })
 
-test('an install makes a log with a lost segment whole again', async () => {
+test('an install repairs a log that has lost a segment', async () => {
   const world = new World()
   const store = await world.open()
   append(create(store), LARGE)
@@ -181,7 +181,7 @@ test('an install makes a log with a lost segment whole again', async () => {
   assert.deepEqual(await world.read(found(await world.open())), Buffer.from(sent))
 })
 
-test('installs with epochs above the start, or below zero, are refused', async () => {
+test('an install is rejected if an epoch starts above the log start or is negative', async () => {
   const world = new World()
   const log = create(await world.open())
   const install = (logStart: number, start: number) => () =>
@@ -192,7 +192,7 @@ test('installs with epochs above the start, or below zero, are refused', async (
 
 for (const how of ['kill', 'cut'] as const) {
   for (const payload of [100, LARGE, 5 * LARGE]) {
-    test(`a truncation and entries of ${payload} bytes come together, ${how} at any step (law R1)`, async () => {
+    test(`a truncation is atomic with the ${payload}-byte entries after it, ${how} at any step (law R1)`, async () => {
       for (let step = 0; ; step++) {
         const world = new World(step)
         const store = await world.open()
@@ -214,7 +214,7 @@ for (const how of ['kill', 'cut'] as const) {
   }
 }
 
-test('a follower takes any log start up to its end, in bytes, journal and files', async () => {
+test('a follower accepts any log start offset up to its end, in memory, journal and files', async () => {
   for (const small of [true, false]) {
     for (const start of [1, 3, 5, 6]) {
       const world = new World(start)
@@ -228,7 +228,7 @@ test('a follower takes any log start up to its end, in bytes, journal and files'
       await world.do(store.flush())
       assert.deepEqual(log.durable, position(1, 6))
       if (start === 6) assert.equal(log.bytes, 0)
-      // Nothing of what went stays in memory for want of somebody who writes it.
+      // Deleted data must not stay in memory waiting for a writeback that never comes.
       if (start === 6) assert.ok(store.stats().tailCacheBytes <= 1)
       sent.push(append(log, 50))
       await world.do(store.flush())
@@ -242,7 +242,7 @@ test('a follower takes any log start up to its end, in bytes, journal and files'
   }
 })
 
-test('a log start above the end is a mistake of the caller', async () => {
+test('a log start offset above the log end is a programming error', async () => {
   const world = new World()
   const log = create(await world.open())
   append(log)
@@ -271,7 +271,7 @@ test('a descriptor is as durable as its log, from journal and checkpoint', async
     /descriptor of 65537 bytes/,
   )
   await world.do(store.flush())
-  // First from the journal, then from the checkpoint that the start before has written.
+  // Recover first from the journal, then from the checkpoint that the previous startup wrote.
   for (let start = 0; start < 3; start++) {
     world.host.powerCut('lose')
     const again = await world.open()
@@ -282,7 +282,7 @@ test('a descriptor is as durable as its log, from journal and checkpoint', async
   }
 })
 
-test('being suspect is durable with the hard state', async () => {
+test('the suspect flag is durable with the hard state', async () => {
   const world = new World()
   const store = await world.open()
   const log = create(store)
@@ -296,7 +296,7 @@ test('being suspect is durable with the hard state', async () => {
   }
 })
 
-test('however many ask for a flush in one turn, one frame serves them all', async () => {
+test('all flushes requested in one event loop turn share one frame', async () => {
   const world = new World()
   const store = await world.open({ journalFileBytes: 1 << 20, journalFirstFileBytes: 1 << 20 })
   const logs = Array.from({ length: 2000 }, (_, i) =>
@@ -312,7 +312,7 @@ test('however many ask for a flush in one turn, one frame serves them all', asyn
   assert.equal(store.flush(), store.flush())
   await world.do(Promise.all(flushed))
   assert.equal(store.stats().syncs, syncs + 1)
-  // A flush of the next turn is a round of its own.
+  // A flush in the next turn starts a new round.
   logs[0]!.saveHardState({ term: 2, votedFor: undefined, suspect: false })
   await world.do(store.flush())
   assert.equal(logs[0]!.durableHardState.term, 2)

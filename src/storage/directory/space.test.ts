@@ -19,7 +19,7 @@ async function opened(): Promise<{ readonly world: World; readonly store: Store 
   return { world, store }
 }
 
-/** Until the log refuses; returns the share of the reserve that is free once all is written back. */
+/** Appends until the log rejects a write. Returns the fraction of the reserve that is free once everything is written back. */
 async function fill(world: World, log: StoredLog, payloadBytes: number): Promise<number> {
   try {
     for (;;) {

@@ -1,8 +1,8 @@
-// Decides whether the disk has space for a write. A reserve stays free, so that a node that producers have filled can still change
-// metadata, commit offsets, write snapshots and delete. Each kind of write may use another share of it (`FLOORS`).
+// Decides whether the disk has space for a write. A reserve stays free, so that a node filled by producers can still change metadata,
+// commit offsets, write snapshots and delete data. Each kind of write may use a different share of the reserve (`FLOORS`).
 //
-// Space that is *available* is what the file system reports as free, less what this store has written since and what it still owes
-// the disk: accepted bytes that are not in a segment yet, and the journal's missing files.
+// *Available* space is the file system's reported free space, minus what this store has written since, and minus what it has yet to
+// write: accepted bytes that are not in a segment yet, and journal files that are still missing.
 
 import type { Disk } from '../../env/disk.ts'
 import type { Clock, LogFields, Logger, Timer, Timers } from '../../env/env.ts'
@@ -12,12 +12,12 @@ import type { StoreOptions } from '../options.ts'
 import { StoreError, type LogPriority } from '../store.ts'
 import type { TailCache } from '../cache/tail-cache.ts'
 
-/** `new`: this replica leads. `replicated`: a leader has accepted the bytes already. */
+/** `new`: this replica is the leader. `replicated`: a leader has already accepted the bytes. */
 export type AppendOrigin = 'new' | 'replicated'
 
 /**
- * The share of the reserve that a write must leave. Followers go further than leaders: a leader commits nothing, not even the start
- * of its epoch, until they hold what it has accepted, and retention needs that commit.
+ * The fraction of the reserve that each kind of write must leave free. Followers may use more than leaders, because a leader commits
+ * nothing, not even its epoch start, until they hold what it has accepted, and retention needs that commit.
  */
 const FLOORS: Readonly<Record<LogPriority, Readonly<Record<AppendOrigin, number>>>> = {
   records: { new: 1, replicated: 1 / 2 },
@@ -25,22 +25,23 @@ const FLOORS: Readonly<Record<LogPriority, Readonly<Record<AppendOrigin, number>
   metadata: { new: 0, replicated: 0 },
 }
 /**
- * A follower that has just become full leaves this share for so many probes. By then its leader has heard of it, and has stopped if it
- * needs this follower for a majority: the rest of the follower's share is for what the leader had accepted until then.
+ * For the first `probes` checks after filling up, a follower leaves `floor` of the reserve free. By then its leader has been
+ * notified, and has stopped if it needs this follower for a majority. The rest of the follower's share is for what the leader
+ * accepted until then.
  */
 const JUST_FULL = { floor: 7 / 8, probes: 2 } as const
 const REWRITE_FLOORS = { compaction: 3 / 8, repair: 1 / 8 } as const
 export type RewriteKind = keyof typeof REWRITE_FLOORS
 
-/** Of a small file system, the reserve is no more than this share. */
+/** On a small file system, the reserve is capped at this fraction of its size. */
 const RESERVE_SHARE_MAX = 1 / 4
-/** Producers resume once this share of the reserve is available on top of it. */
+/** Producers resume once available space exceeds the reserve by this fraction of it. */
 const RESUME_MARGIN = 1 / 32
-/** The active file, the next one, and the one that is kept for control records. */
+/** The active file, the next one, and the one reserved for control records. */
 const JOURNAL_FILES_MIN = 3
 const MANY_LOGS = { from: 2048, factorMax: 4 } as const
 
-/** Markers may use the reserve: uploads and compaction stop at the last stable offset, so a full disk would otherwise stay full. */
+/** Lets transaction markers use the reserve. Uploads and compaction stop at the last stable offset, so a full disk would stay full. */
 export function priorityOfAppend(ofLog: LogPriority, batches: Uint8Array): LogPriority {
   return ofLog === 'records' && areControlBatches(batches) ? 'offsets' : ofLog
 }
@@ -68,7 +69,7 @@ export interface SpaceDeps {
   readonly cache: Pick<TailCache, 'heldBytes'>
   readonly logs: { readonly size: number }
   readonly measured: FileSystemSpace
-  /** After a write failed with ENOSPC: makes room in the journal. True when it has some. */
+  /** Tries to free journal space after a write failed with ENOSPC. Returns true if the journal has space again. */
   readonly retry: () => Promise<boolean>
   readonly onError: (error: unknown) => void
 }
@@ -77,16 +78,16 @@ export class Space {
   readonly #deps: SpaceDeps
   #measured: FileSystemSpace
   #measuredMs: number
-  /** Since the last measurement began. */
+  /** Bytes written since the last measurement began. */
   #writtenBytes = 0
   #measuring: Promise<void> | undefined
   #queuedBytes = 0
-  /** Only the reserve is left. */
+  /** True if only the reserve is left. */
   #isLow = false
-  /** A write failed with ENOSPC: something else has used the reserve. */
+  /** True after a write failed with ENOSPC, which means that something else has used up the reserve. */
   #isExhausted = false
   #probe: Timer | undefined
-  /** Since the disk became full. */
+  /** The number of free space checks since the disk became full. */
   #probes = 0
   #closed = false
 
@@ -96,7 +97,7 @@ export class Space {
     this.#measuredMs = deps.clock.monotonicMs()
   }
 
-  /** Whether producers are refused. */
+  /** Whether produce requests are rejected. */
   get full(): boolean {
     return this.#isLow || this.#isExhausted
   }
@@ -105,26 +106,26 @@ export class Space {
     return Math.max(0, this.#measured.freeBytes - this.#writtenBytes)
   }
 
-  /** The memory of the tails: batches that are in the journal, but not yet in a segment. */
+  /** The memory used by batches that are in the journal but not yet in a segment. */
   get dirtyBytes(): number {
     return this.#deps.cache.heldBytes - this.#queuedBytes
   }
 
-  /** Above so many dirty bytes, appends wait. Very many logs get more, or each fsync of a segment would free only a few kilobytes. */
+  /** Appends wait above this many dirty bytes. It scales up for very many logs, or each segment fsync would free only a few kilobytes. */
   get backpressureBytes(): number {
     const { options, logs } = this.#deps
     return options.dirtyBytesMax * Math.min(Math.max(1, logs.size / MANY_LOGS.from), MANY_LOGS.factorMax)
   }
 
   /**
-   * The bound for tails. It shrinks with the free space, as that for queued bytes does, because other nodes on the same file system
-   * can't see what this one has yet to write.
+   * The limit on dirty bytes. Like the limit on queued bytes, it shrinks with the free space, because other nodes on the same file
+   * system can't see what this one has yet to write.
    */
   get dirtyBytesMax(): number {
     return Math.min(this.#deps.options.dirtyBytesMax, this.#unseenBytesMax)
   }
 
-  /** Whether the journal may get a file that it could do without. */
+  /** Whether there is enough disk space to add a journal file that is not strictly needed. */
   get mayGrowJournal(): boolean {
     const { slots, options } = this.#deps
     if (this.#journalOwedBytes > 0) return this.freeBytes >= 2 * options.journalFileBytes
@@ -135,13 +136,13 @@ export class Space {
     return this.#refusal(bytes, priority, origin) === undefined
   }
 
-  /** Throws StoreError `storage-full`. */
+  /** Throws StoreError `storage-full` if there is no space for the write. */
   admit(bytes: number, priority: LogPriority, origin: AppendOrigin): void {
     const refusal = this.#refusal(bytes, priority, origin)
     if (refusal !== undefined) throw new StoreError('storage-full', refusal)
   }
 
-  /** For a segment's second copy, before the bytes are written. Throws StoreError `storage-full`. */
+  /** Reserves space for part of a rewritten segment before it is written. Throws StoreError `storage-full`. */
   admitRewrite(bytes: number, kind: RewriteKind): void {
     this.refresh()
     if (!this.#leaves(bytes, REWRITE_FLOORS[kind])) {
@@ -162,13 +163,13 @@ export class Space {
     this.#writtenBytes += bytes
   }
 
-  /** A write failed with ENOSPC. */
+  /** Records that a write failed with ENOSPC. */
   noteFull(): void {
     this.#becomeFull({ cause: 'ENOSPC' })
     this.#isExhausted = true
   }
 
-  /** Measures free space again if that was long ago, or much has been written since. */
+  /** Measures free space again if the last measurement is old, or if much has been written since. */
   refresh(): void {
     const { clock, options, onError } = this.#deps
     if (this.#measuring !== undefined || this.#closed) return
@@ -176,14 +177,14 @@ export class Space {
     if (isOld || this.#writtenBytes > this.#unseenBytesMax / 2) this.#measure().catch(onError)
   }
 
-  /** Refuses producers if only the reserve is left. */
+  /** Starts rejecting producers if only the reserve is left. */
   check(): void {
     if (!this.#leaves(0, 1)) this.#becomeLow()
   }
 
   /**
-   * Frees a spare journal file for a snapshot that found no space: retention can't delete anything without that snapshot. False when
-   * the journal needs all that it has.
+   * Deletes a spare journal file to make space for a snapshot, without which retention can't delete anything. Returns false if the
+   * journal needs all of its files.
    */
   async giveUpJournalFile(): Promise<boolean> {
     const { slots, options } = this.#deps
@@ -208,7 +209,7 @@ export class Space {
   }
 
   get #availableBytes(): number {
-    // On a very small file system all of the journal's files would leave nothing for records. The next one must always fit.
+    // Cap the space held for missing journal files, or a very small file system would have none for records. The next file must always fit.
     const countedBytesMax = Math.max(this.#reserveBytes / 2, this.#deps.options.journalFileBytes)
     const journalBytes = Math.min(this.#journalOwedBytes, countedBytesMax)
     return this.freeBytes - this.#deps.cache.heldBytes - journalBytes
@@ -231,20 +232,20 @@ export class Space {
     if (wanted > queuedBytesMax && this.#queuedBytes > 0 && bytes > 0 && priority !== 'metadata') {
       return `${this.#queuedBytes} bytes are already waiting to be written`
     }
-    // Unlike the bound above, this one includes each append's overhead, and holds however the tails came to exceed their own.
+    // Unlike the limit above, this one includes each append's overhead, and applies whatever made the tails exceed their own limit.
     const { heldBytes } = this.#deps.cache
     if (heldBytes > this.backpressureBytes + options.queuedBytesMax && bytes > 0 && priority !== 'metadata') {
       return `${heldBytes} bytes in memory are already waiting to be written to segments`
     }
     const isOpen = isProduced ? !this.full : !this.#isExhausted
-    // An append that fits into no journal file gets one of its own, besides its place in a segment.
+    // An append larger than a journal file gets a file of its own, in addition to its space in a segment.
     const diskBytes = bytes > options.journalFileBytes ? 2 * bytes : bytes
     if (isOpen && this.#leaves(diskBytes, 1)) return undefined
     if (isOpen) this.#becomeLow()
     const isJustFull = priority === 'records' && this.#probes < JUST_FULL.probes
     const floor = Math.max(FLOORS[priority][origin], isJustFull ? JUST_FULL.floor : 0)
     if (isOpen && this.#leaves(diskBytes, floor)) return undefined
-    // Journal files are allocated ahead, so topics can be deleted even when the file system has no byte left.
+    // Journal files are preallocated, so topics can be deleted even when the file system is completely full.
     if (priority === 'metadata' && slots.dataRoom >= wanted) return undefined
     return `the disk is full: ${this.freeBytes} bytes are free`
   }

@@ -1,4 +1,4 @@
-// What the indexes in memory are said to take is what they take, whoever uses them at once.
+// Tests that the index cache's size accounting stays correct under concurrent use.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import { STORE_DEFAULTS } from '../options.ts'
 import { testBatch } from '../testing/batches.ts'
 import { World } from '../testing/world.ts'
 
-test('readers that need the same index at once do not push out all others for ever', async () => {
+test('concurrent readers of one index do not inflate its size and evict all other indexes', async () => {
   const world = new World()
   const { disk, log } = world.env
   await world.do(disk.makeDirectory('/a'))

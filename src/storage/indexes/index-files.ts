@@ -21,7 +21,7 @@ export class IndexFiles {
   readonly #log: Logger
   /** The last queued operation, by the path of the segment. */
   readonly #queues = new Map<string, Promise<unknown>>()
-  /** The files of these indexes end with their saved entries. */
+  /** Indexes whose files have been truncated to end at their saved entries. */
   readonly #trimmed = new WeakSet<SegmentIndex>()
 
   constructor(disk: Disk, files: FileCache, log: Logger) {
@@ -30,7 +30,7 @@ export class IndexFiles {
     this.#log = log
   }
 
-  /** Fills an empty index. */
+  /** Loads the index files into an empty index. */
   load(directory: string, index: SegmentIndex, segmentBytes: number): Promise<void> {
     return this.#queue(directory, index.base, async () => {
       const offsets = await this.#read(segmentFile(directory, index.base, 'index'))
@@ -39,7 +39,7 @@ export class IndexFiles {
     })
   }
 
-  /** Writes the pending entries, without an fsync. False if the disk refused. */
+  /** Writes the pending entries without an fsync. Returns false on a disk error. */
   save(directory: string, index: SegmentIndex): Promise<boolean> {
     return this.#attempt(directory, index.base, async () => {
       const { base, entries, timeEntries, writtenOffsets, writtenTimes } = index
@@ -54,7 +54,7 @@ export class IndexFiles {
     })
   }
 
-  /** False if the disk refused, or a file is missing. */
+  /** Fsyncs the index files. Returns false on a disk error or if a file is missing. */
   sync(directory: string, base: Offset): Promise<boolean> {
     return this.#attempt(directory, base, async () => {
       for (const kind of KINDS) {
@@ -64,7 +64,7 @@ export class IndexFiles {
     })
   }
 
-  /** Cuts the segment to `bytes`, after its offset index. The time index is deleted, and rebuilt when it is needed. */
+  /** Truncates the offset index, and then the segment to `bytes`. The time index is deleted, and rebuilt on demand. */
   cut(directory: string, base: Offset, bytes: number): Promise<void> {
     return this.#queue(directory, base, async () => {
       await this.#unlink(segmentFile(directory, base, 'timeindex'))
@@ -91,7 +91,7 @@ export class IndexFiles {
     }
   }
 
-  /** A failure costs only a later scan. */
+  /** Runs the write and returns false on a disk error, which only costs a later scan. */
   async #attempt(directory: string, base: Offset, write: () => Promise<void>): Promise<boolean> {
     try {
       await this.#queue(directory, base, write)
@@ -103,7 +103,7 @@ export class IndexFiles {
     }
   }
 
-  /** Empty if the file is missing or unreadable. */
+  /** Returns no bytes if the file is missing or unreadable. */
   async #read(path: string): Promise<Uint8Array> {
     try {
       return await readWholeFile(this.#disk, path)
@@ -139,7 +139,7 @@ export class IndexFiles {
   }
 }
 
-/** Must complete before the segment file is cut to `bytes`. Until then, the longer file makes recovery repeat it. */
+/** Must complete before the segment is truncated to `bytes`, because it is the overlong segment that makes recovery repeat this step. */
 export async function trimOffsetIndex(disk: Disk, directory: string, base: Offset, bytes: number): Promise<void> {
   const path = segmentFile(directory, base, 'index')
   try {

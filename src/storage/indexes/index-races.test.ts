@@ -1,4 +1,4 @@
-// Segment indexes while truncations, rolls and evictions overtake the work on them.
+// Tests index operations that race with truncations, segment rolls and evictions.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -86,7 +86,7 @@ for (const kind of ['log', 'timeindex']) {
 }
 
 for (const when of ['before', 'after']) {
-  test(`a search that begins ${when} the file is cut survives the rebuild for its old length`, async () => {
+  test(`a lookup that starts ${when} the file is truncated survives a rebuild for the old length`, async () => {
     const world = await crashedWith(560)
     const log = found(await world.openAtLevel())
     await world.do(read(log, 500))
@@ -125,7 +125,7 @@ for (const event of ['restart', 'truncation']) {
   })
 }
 
-test('a seal that is faster than the journal counts', async () => {
+test('a seal that completes before the journal commit still takes effect', async () => {
   const world = new World()
   const store = await world.openAtLevel()
   const [log, other] = [create(store), create(store, 'b')]
@@ -202,7 +202,7 @@ test('a shutdown does not wait for the end of a catch-up', async () => {
   assert.equal(world.disk.calls.filter(isSegmentRead).length, 1)
 })
 
-test('a catch-up that met damage is not repeated', async () => {
+test('a catch-up scan that hit corruption is not repeated', async () => {
   const world = await crashedWith(10)
   const file = await world.do(world.disk.open(`${FILE}.log`, 'write'))
   await world.do(file.write([new Uint8Array(61)], 5 * BATCH_BYTES))

@@ -58,7 +58,7 @@ test('the first read after a crash scans only the end of the segment, also after
 
 test('an offset index that an older version may have left stale is deleted, durably', async () => {
   const { world, batches } = await crashed(Level.TIERS)
-  // Such a version cut the segment first. An entry that outlived the cut points into a later value, which may imitate a batch.
+  // Older versions truncated the segment first. A surviving entry points into a later record's value, which may look like a batch.
   const file = await world.do(world.env.disk.open(INDEX, 'write'))
   await world.do(file.sync())
   await world.do(world.env.disk.syncDirectory('/data/logs/a.1'))
@@ -126,7 +126,7 @@ test('a clean stop saves an index that has no time entries', async () => {
   assert.equal(await world.bytesOf(INDEX), 8 * (BATCHES - 1))
 })
 
-test('no offset entry outlives its bytes, wherever a truncation loses power', async () => {
+test('no index entry survives its truncated batch, whenever the power fails during a truncation', async () => {
   for (const isLoaded of [false, true]) {
     for (let step = 0, hasFailed = true; hasFailed; step++) {
       const world = new World(step)

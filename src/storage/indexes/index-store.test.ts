@@ -1,4 +1,4 @@
-// When the index of a segment is whole, and that nothing is read or written for one that is.
+// Tests when a segment's index counts as complete, and that a complete index causes no I/O.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -12,7 +12,7 @@ import { World } from '../testing/world.ts'
 
 const BATCHES = 6
 
-/** A segment of some batches of one size, and an index that knows the first `covered` of them. */
+/** Creates a segment of equally sized batches, and an index that covers the first `covered` of them. */
 async function segmentOf(covered: number, intervalBytes = 1) {
   const world = new World()
   const { disk, log } = world.env
@@ -39,7 +39,7 @@ async function segmentOf(covered: number, intervalBytes = 1) {
   }
 }
 
-test('an index that lacks batches is brought up to the end of its segment; one that lacks none is left alone', async () => {
+test('an incomplete index is extended to the end of its segment, and a complete one is left alone', async () => {
   for (const covered of [1, 3, BATCHES]) {
     const { world, indexes, whole, callsSince } = await segmentOf(covered)
     const index = await world.do(indexes.ensure(whole, 'times'))
@@ -49,14 +49,14 @@ test('an index that lacks batches is brought up to the end of its segment; one t
   }
 })
 
-test('an index that lacks batches is not sealed, unless they may be read', async () => {
+test('an incomplete index is sealed only if scanning is allowed', async () => {
   const { world, indexes, whole, callsSince } = await segmentOf(3)
   assert.equal(await world.do(indexes.seal(whole, { scan: false })), false)
   assert.deepEqual(callsSince(), [])
   assert.equal(await world.do(indexes.seal(whole, { scan: true })), true)
 })
 
-test('an index that batches are added to while it is written is not sealed', async () => {
+test('an index that grows while it is being saved is not sealed', async () => {
   const { world, indexes, whole, size, batches } = await segmentOf(3, 1 << 20)
   world.disk.holds = ({ operation }) => operation === 'truncate'
   const sealing = indexes.seal({ ...whole, bytes: 3 * size }, { scan: false })
@@ -67,7 +67,7 @@ test('an index that batches are added to while it is written is not sealed', asy
   assert.equal(await world.do(sealing), false)
 })
 
-test('what a cut takes away while it is written is not left in the files', async () => {
+test('entries that are truncated during a save do not remain in the files', async () => {
   const { world, indexes, whole, size, batches } = await segmentOf(BATCHES)
   const paths = ['index', 'timeindex'].map((kind) => `/a/00000000000000000000.${kind}`)
   world.disk.holds = ({ operation, path }) => operation === 'write' && path === paths[0]
@@ -75,7 +75,7 @@ test('what a cut takes away while it is written is not left in the files', async
   await world.pass(100)
   assert.equal(world.disk.held, 1)
   const cutting = indexes.cut('/a', whole.base, 2 * size)
-  // What comes in its place has other offsets, and later timestamps.
+  // The replacement batches have different offsets and later timestamps.
   const others = batches
     .slice(2, 5)
     .map((batch, i) => ({ ...batch, lastOffset: asOffset(batch.lastOffset + 10 * (i + 1)), maxTimestampMs: 5000 + i }))
@@ -106,7 +106,7 @@ test('a lagging index asks for a catch-up only when a write crosses a multiple o
   )
 })
 
-test('an evicted index that follows no writes is forgotten', async () => {
+test('an evicted index is dropped entirely if its segment is not being written', async () => {
   const { world, whole, batches, callsSince } = await segmentOf(1)
   const { disk, log } = world.env
   const limits = { ...STORE_DEFAULTS, indexEntriesMax: BATCHES }

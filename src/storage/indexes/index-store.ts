@@ -18,7 +18,7 @@ import { StoreError } from '../store.ts'
 
 type IndexLimits = Pick<StoreOptions, 'indexEntriesMax' | 'indexSaveBytes'>
 
-/** So many entries of an active segment wait in memory before they are saved. */
+/** An active segment's index is saved once this many entries are pending. */
 const PENDING_ENTRIES = 512
 const MISMATCH = 'an index does not match its segment and is rebuilt'
 
@@ -30,19 +30,19 @@ export interface IndexedSegment {
 }
 
 interface Cached {
-  /** Of the segment file. */
+  /** The path of the segment file. */
   readonly path: string
   readonly directory: string
-  /** It was evicted while its segment was active. It keeps only unsaved entries, and serves no reads. */
+  /** True if the index was evicted while its segment was active. It then keeps only unsaved entries, and serves no reads. */
   readonly isWriteOnly: boolean
   index: SegmentIndex
-  /** Its share of the limit. */
+  /** The number of entries that it counts against `indexEntriesMax`. */
   counted: number
-  /** The end of the last write to the segment; undefined before the first, and after the seal. */
+  /** The end position of the last write to the segment. Undefined before the first write and after the seal. */
   writtenTo?: number | undefined
   loading?: Promise<void>
   rebuilding?: Promise<void> | undefined
-  /** A catch-up failed, probably on damage that the next one would meet again. */
+  /** True if a catch-up scan failed, probably on corruption that a retry would hit again. */
   isStuck?: boolean
 }
 
@@ -66,7 +66,7 @@ export class IndexStore {
     this.#limits = limits
   }
 
-  /** The batches fill the segment from `position` to its end. True if the index lags behind, and it is time for `catchUp`. */
+  /** Indexes batches just written from `position` to the segment's end. Returns true if the index lags and `catchUp` should run. */
   onWritten(segment: IndexedSegment, position: number, batches: readonly BatchSummary[]): boolean {
     const { indexSaveBytes } = this.#limits
     const path = pathOf(segment)
@@ -86,7 +86,7 @@ export class IndexStore {
     return false
   }
 
-  /** Scans an active segment until its index has reached the writes, which keep it current from then on. */
+  /** Scans an active segment until its index has caught up with the writes, which then keep it current. */
   async catchUp(segment: IndexedSegment): Promise<void> {
     const cached = this.#readable(segment)
     this.#catchingUp = cached
@@ -110,7 +110,7 @@ export class IndexStore {
     this.#isStopping = true
   }
 
-  /** Makes the index files complete and durable; false if they could not be. `scan` allows it to read missing entries from the segment. */
+  /** Makes the index files complete and durable, and returns false if it can't. With `scan`, missing entries are read from the segment. */
   async seal(segment: IndexedSegment, options: { readonly scan: boolean }): Promise<boolean> {
     const path = pathOf(segment)
     const isComplete = (index: SegmentIndex | undefined): boolean =>
@@ -128,7 +128,7 @@ export class IndexStore {
     return isSaved && isComplete(index) && this.#files.sync(directory, segment.base)
   }
 
-  /** The index, covering what the segment holds at the call. It may cover less if the segment is cut or replaced meanwhile. */
+  /** Returns an index that covers the segment as of the call, or less if the segment is truncated or replaced meanwhile. */
   async ensure(segment: IndexedSegment, needed: 'offsets' | 'times'): Promise<SegmentIndex> {
     const cached = this.#readable(segment)
     try {
@@ -139,18 +139,18 @@ export class IndexStore {
       return await this.#complete(cached, segment)
     } catch (error) {
       if (this.#isCurrent(cached) || !(error instanceof StoreError)) throw error
-      // The scan may have been another reader's, up to an end that is gone. This reader finds any real damage itself.
+      // The failed scan may have been another reader's, up to an end that was truncated. This reader will detect real corruption itself.
       return emptyIndex(segment)
     }
   }
 
-  /** Durably removes the entries from file position `bytes` on, and then cuts the segment. Reads that need the index wait for both. */
+  /** Durably removes index entries from position `bytes` on, then truncates the segment. Reads that need the index wait for both. */
   cut(directory: string, base: Offset, bytes: number): Promise<void> {
     this.#drop(pathOf({ directory, base }))
     return this.#files.cut(directory, base, bytes)
   }
 
-  /** For a segment that is deleted or replaced. */
+  /** Removes the index of a segment that is deleted or replaced. */
   remove(directory: string, base: Offset): Promise<void> {
     const path = pathOf({ directory, base })
     this.#drop(path)
@@ -158,13 +158,13 @@ export class IndexStore {
     return this.#files.remove(directory, base)
   }
 
-  /** The index turned out to be wrong: the next use scans the segment. */
+  /** Discards an index that turned out to be wrong, so that its next use scans the segment. */
   distrust(directory: string, base: Offset): Promise<void> {
     this.#log.warn(MISMATCH, { directory, base })
     return this.remove(directory, base)
   }
 
-  /** It is in the cache before its files are read, so that a cut also drops an index that is still loading. */
+  /** Returns a readable cache entry. It is cached before its files are loaded, so that a truncation also drops a loading index. */
   #readable(segment: IndexedSegment): Cached {
     const known = this.#cache.get(pathOf(segment))
     if (known !== undefined && !known.isWriteOnly) {
@@ -196,7 +196,7 @@ export class IndexStore {
     } catch (error) {
       if (!(error instanceof StoreError) || from === 0 || !this.#isCurrent(cached)) throw error
     }
-    // The index file named a position without such a batch. Only a scan from the start can tell whether the segment is damaged.
+    // An index entry did not match the batch at its position. Only a scan from the start can tell whether the segment is corrupt.
     if (cached.index === index) {
       const { directory, base } = segment
       this.#log.warn(MISMATCH, { directory, base })
@@ -254,11 +254,11 @@ export class IndexStore {
     }
   }
 
-  /** An active segment's index files keep growing, or everything written from now on would have to be scanned. */
+  /** Evicts an index. An active segment keeps a write-only one, or everything written from now on would later have to be scanned. */
   #evict({ path, directory, index, writtenTo }: Cached): void {
     this.#drop(path)
     if (index.coveredTo !== writtenTo) return
-    // A reader may still use the complete index.
+    // Use a copy, because a reader may still be using the complete index.
     this.#cache.set(path, { path, directory, isWriteOnly: true, index: index.unsaved(), counted: 0 })
   }
 

@@ -35,7 +35,7 @@ function positions(list: readonly BatchSummary[]): number[] {
   return list.map((batch) => (at += batch.bytes) - batch.bytes)
 }
 
-/** A scan from what the index says finds what a scan from the start finds. */
+/** Checks that a scan from the indexed position finds the same batch as a scan from the start. */
 function check(index: SegmentIndex, list: readonly BatchSummary[]): void {
   const at = positions(list)
   for (const [i, batch] of list.entries()) {
@@ -92,7 +92,7 @@ test('an index that forgets its saved entries saves the same files', () => {
   )
 })
 
-test('whatever of its two files is left, a loaded index is right once it has caught up', () => {
+test('an index loaded from any prefix of its two files is correct once it has caught up', () => {
   fc.assert(
     fc.property(batches, fc.nat(900), fc.nat(60), fc.nat(60), (list, interval, cutA, cutB) => {
       const written = new SegmentIndex(BASE, interval)
@@ -113,7 +113,7 @@ test('whatever of its two files is left, a loaded index is right once it has cau
   )
 })
 
-test('entries are Kafka’s: last offset and position of a batch; greatest timestamp and its last offset', () => {
+test('entries match Kafka: last offset and position of a batch; max timestamp and its last offset', () => {
   const index = new SegmentIndex(BASE, 100)
   const batch = (first: number, last: number, maxTimestampMs: number): BatchSummary => ({
     baseOffset: asOffset(first),

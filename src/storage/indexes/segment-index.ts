@@ -1,6 +1,8 @@
-// The offset and time index of one segment, in Kafka's formats (`.index`: relative last offset int32, position int32 of
-// a batch; `.timeindex`: greatest timestamp so far int64, relative last offset of its batch int32). They are caches that
-// a scan of the segment can rebuild: nothing but speed depends on them, and every entry is checked against the batch it
+// The offset and time indexes of one segment, in Kafka's formats:
+// - `.index`: a batch's relative last offset (int32) and position (int32).
+// - `.timeindex`: the max timestamp so far (int64) and the relative last offset of its batch (int32).
+//
+// Both are caches that a scan of the segment can rebuild. Only speed depends on them, and each entry is checked against the batch it
 // points to when it is used (law R3).
 
 import { partitionPoint } from '../../base/binary-search.ts'
@@ -11,12 +13,12 @@ export const OFFSET_ENTRY_BYTES = 8
 export const TIME_ENTRY_BYTES = 12
 export const RELATIVE_OFFSET_MAX = 0x7fff_ffff
 
-/** A file position, and what the batch there must be. */
+/** A file position to scan from, and the offsets that the batch there is expected to have. */
 export interface ScanStart {
   readonly position: number
-  /** The batch's base offset, where it is known. */
+  /** The expected base offset, if known. */
   readonly baseOffset?: number
-  /** Its last offset, where an index names it. */
+  /** The expected last offset, if the position comes from an index entry. */
   readonly lastOffset?: number
 }
 
@@ -27,18 +29,18 @@ export class SegmentIndex {
   #positions: number[] = []
   #times: number[] = []
   #timeRelative: number[] = []
-  /** So many entries precede those in memory. */
+  /** The number of saved entries that were dropped from memory, and precede those still in it. */
   #forgottenOffsets = 0
   #forgottenTimes = 0
   #bytesSinceEntry = 0
   #maxTimestampMs = -1
   #maxTimestampRelative = 0
   #hasTimes = true
-  /** The entry that was dropped so that a scan resumes at its batch. */
+  /** The last loaded entry, which was dropped so that a scan resumes at its batch. */
   #dropped: ScanStart | undefined
-  /** The file position up to which batches were taken in. */
+  /** The file position up to which batches are indexed. */
   coveredTo = 0
-  /** How many entries of each are in the files as they stand here. */
+  /** How many of the offset and time entries are already saved in the files. */
   writtenOffsets = 0
   writtenTimes = 0
 
@@ -64,7 +66,7 @@ export class SegmentIndex {
     return this.entries - this.writtenOffsets
   }
 
-  /** Of the segment, from the first entry that is not in the file. */
+  /** The segment bytes indexed since the first unsaved entry. */
   get pendingBytes(): number {
     return this.coveredTo - (this.#positions[this.#firstPendingOffset] ?? this.coveredTo)
   }
@@ -74,10 +76,10 @@ export class SegmentIndex {
     return this.#dropped ?? { position: this.coveredTo }
   }
 
-  /** Takes in the batch at `position`, which must be `coveredTo`. */
+  /** Indexes the batch at `position`, which must equal `coveredTo`. */
   add(batch: BatchSummary, position: number): void {
     const relative = batch.lastOffset - this.base
-    // One append of copied batches may span more offsets than an entry can name. A scan from the last entry finds those batches.
+    // One append of copied batches may overflow the 32-bit relative offset. A scan from the last entry still finds those batches.
     const fits = relative <= RELATIVE_OFFSET_MAX
     if (fits && batch.maxTimestampMs > this.#maxTimestampMs) {
       this.#maxTimestampMs = batch.maxTimestampMs
@@ -94,7 +96,7 @@ export class SegmentIndex {
     this.#dropped = undefined
   }
 
-  /** The segment takes no more batches: its greatest timestamp gets an entry of its own. */
+  /** Adds a final time entry for the max timestamp, once the segment takes no more batches. */
   seal(): void {
     this.#addTime()
   }
@@ -174,10 +176,10 @@ export class SegmentIndex {
   }
 
   /**
-   * Takes over what index files say, as far as it is plausible for a segment of `segmentBytes`; entries above the first
-   * implausible one are dropped. So are those above the last timestamp (of two files that were never synced either may
-   * have lost its end) and the last entry of each: a scan from there tells what followed. Without any timestamp, the offset
-   * entries are kept, so that the first read after a crash does not scan the whole segment.
+   * Loads the index files, up to the first entry that is implausible for a segment of `segmentBytes`. Offset entries beyond the last
+   * time entry are dropped too, because either unsynced file may have lost its end. So is the last entry, from which a scan resumes.
+   * If there are no time entries at all, the offset entries are kept, so that the first read after a crash does not scan the whole
+   * segment.
    */
   load(offsets: Uint8Array, times: Uint8Array, segmentBytes: number): void {
     let relative = -1
@@ -212,7 +214,7 @@ export class SegmentIndex {
     this.writtenTimes = this.timeEntries
   }
 
-  /** The last entry goes, and the scan resumes at its batch: how many bytes came before it since the entry is then known. */
+  /** Drops the last entry so that the scan resumes at its batch, which restores the count of bytes since the last entry. */
   #dropLastEntry(): void {
     this.#dropped = this.#startAt(this.entries - 1)
     const relative = this.#relative.pop()!

@@ -1,4 +1,4 @@
-// What storage does for transactions: the files of the aborted index, and markers on a full disk.
+// Tests storage support for transactions: the aborted-transaction index files, and markers on a full disk.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -17,7 +17,7 @@ const update = (base: number) => ({
   checkpoint: Uint8Array.of(base),
 })
 
-test('the checkpoint survives a power cut but not an install, and the files go with their log', async () => {
+test('the checkpoint survives a power cut but not an install, and the files are deleted with their log', async () => {
   const world = new World()
   const names = () =>
     world.host.files.files().flatMap(({ path }) => (path.includes('txnindex') ? [path.split('/').at(-1)] : []))
@@ -100,7 +100,7 @@ test('a marker is accepted when producers are refused for lack of space', async 
   assert.deepEqual(log.durable, log.end)
 })
 
-test('a checkpoint whose deletion can not be made durable ends the process before the install counts', async () => {
+test('the process exits before an install takes effect if the checkpoint cannot be durably deleted', async () => {
   const world = new World()
   const store = await world.open()
   await world.do(store.raiseLevel(Level.TRANSACTIONS))

@@ -1,5 +1,6 @@
-// The files of a log's aborted index: `<offset>.txnindex`, and `txnindex.checkpoint`, which lists them. Their contents are opaque here.
-// They describe this replica's bytes, so the checkpoint is deleted durably before an install or a repair brings in another replica's.
+// The files of a log's aborted-transaction index: `<offset>.txnindex`, and `txnindex.checkpoint`, which lists them. Their contents
+// are opaque here. They describe this replica's bytes, so the checkpoint is durably deleted before an install or repair brings in
+// another's.
 
 import type { Offset } from '../../base/brand.ts'
 import { DiskError, type Disk } from '../../env/disk.ts'
@@ -37,7 +38,7 @@ export class TxnIndexFiles implements TxnIndexStore {
     return this.#generation
   }
 
-  /** A discarded checkpoint may still be on disk. */
+  /** True while a discarded checkpoint may still be on disk. */
   get isDiscarding(): boolean {
     return this.#discarding > 0
   }

@@ -13,7 +13,7 @@ export interface TxnIndexEntry {
   readonly firstOffset: Offset
   /** The offset of the marker. */
   readonly lastOffset: Offset
-  /** No later entry begins below it. */
+  /** The last stable offset after the marker. No later entry's transaction starts below it. */
   readonly lastStableOffset: Offset
 }
 

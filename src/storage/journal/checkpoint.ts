@@ -1,6 +1,6 @@
-// The checkpoint: the node's state as of one LSN, and where the journal goes on from there. Replaced as a whole (temporary
-// file, sync, rename, directory sync), so there is always one that is whole. Tails that are in the journal only are
-// recorded by their place there.
+// The checkpoint: the node's state as of one LSN, and where the journal continues from there. It is replaced atomically (temporary
+// file, fsync, rename, directory fsync), so an intact one always exists. Tails that are only in the journal are recorded by their
+// location there.
 //
 // Format: "CHCP", version u16, 0 u16, body bytes u32, CRC-32C of the body u32, body.
 
@@ -19,16 +19,16 @@ import { storedPiece, type Piece } from '../cache/piece.ts'
 import { decodeEpochs, decodeHardState, encodeEpochs, encodeHardState } from './raft-fields.ts'
 
 export const CHECKPOINT_FILE = 'checkpoint'
-/** 2: descriptors, `suspect`, the highest removed tombstone, revisions of segments. */
+/** Version 2 adds descriptors, `suspect`, the highest removed tombstone and segment revisions. */
 const PLAIN_VERSION = 2
-/** 3: what was released, since level 6 of formats. Written only where nothing else says where a log begins on this disk. */
+/** Version 3 (feature level 6) adds the released offset. It is written only if a log's local start can't be derived otherwise. */
 const RELEASED_VERSION = 3
-/** 4: voters of epoch starts, floors and tombstones, since feature level 12. Written only where there is one of them. */
+/** Version 4 (feature level 12) adds voters of epoch starts, floors and tombstones. It is written only if one of them is present. */
 const VERSION = 4
 const MAGIC = 0x43484350
 const HEAD_BYTES = 16
 const LOG_BYTES_USUALLY = 512
-/** A segment takes a little less. */
+/** The encoded size of a piece. A segment takes slightly less. */
 const PIECE_BYTES = 52
 
 /** Where the journal continues after the checkpoint. */
@@ -36,9 +36,9 @@ export interface JournalCursor {
   readonly generation: Generation
   /** LSN of the next frame. */
   readonly nextLsn: number
-  /** CRC of the frame before it; 0 at the start of a generation. */
+  /** The CRC of the previous frame; 0 at the start of a generation. */
   readonly previousCrc: number
-  /** The next frame is at this place, or the first one of the following file. */
+  /** The next frame is at `position` in the file with this sequence number, or at the start of the following file. */
   readonly sequence: number
   readonly position: number
 }
@@ -61,7 +61,7 @@ function versionOf({ logs, tombstones }: NodeState): number {
 export function encodeCheckpoint(checkpoint: Checkpoint): Uint8Array {
   const { cursor, state } = checkpoint
   const body = new ByteWriter(estimatedBytes(state))
-  // The head is filled in last.
+  // Reserve space for the header, which is filled in last.
   body.bytes(new Uint8Array(HEAD_BYTES))
   const version = versionOf(state)
   body.u32(cursor.generation.number)
@@ -89,7 +89,7 @@ export function encodeCheckpoint(checkpoint: Checkpoint): Uint8Array {
   return bytes
 }
 
-/** A checkpoint may have megabytes, and a buffer that grows to that size leaves as much garbage again. */
+/** Presizes the buffer, because a checkpoint can be megabytes, and growing to that size would create as much garbage again. */
 function estimatedBytes({ logs }: NodeState): number {
   let bytes = LOG_BYTES_USUALLY
   for (const { tail, segments } of logs.values())
@@ -209,13 +209,13 @@ function decodePiece(input: ByteReader): Piece {
   )
 }
 
-/** Undefined when there is none. Throws FormatError on damage. */
+/** Returns undefined if there is no checkpoint. Throws FormatError if it is corrupt. */
 export async function readCheckpoint(disk: Disk, directory: string): Promise<Checkpoint | undefined> {
   const bytes = await readFileIfThere(disk, `${directory}/${CHECKPOINT_FILE}`)
   return bytes === undefined ? undefined : decodeCheckpoint(bytes)
 }
 
-/** Durable when it returns. `beforeRename` is awaited once the new file is whole: what the state relies on must be durable. */
+/** Durable when it resolves. `beforeRename` is awaited once the new file is written, to make durable whatever the state relies on. */
 export async function writeCheckpoint(
   disk: Disk,
   directory: string,

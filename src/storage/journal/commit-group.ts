@@ -1,4 +1,4 @@
-// One group commit: its journal frame, and what each log is told once the frame is durable.
+// One group commit: its journal frame, and the changes to report to each log once the frame is durable.
 
 import type { JournalRecord } from './journal-record.ts'
 import type { Frame } from './journal-writer.ts'
@@ -16,15 +16,15 @@ export interface LogCommit {
   /** The last change, if it follows all of `cuts`. */
   last: Mark | undefined
   hardState: StoredHardState | undefined
-  /** Segment files are to be deleted, truncated or replaced afterwards. */
+  /** True if segment files must be deleted, truncated or replaced after the commit. */
   changesFiles: boolean
-  /** It only lengthened an existing tail, so the active segment is the same as before. */
+  /** True if the commit only extended an existing tail, so that the active segment is unchanged. */
   onlyExtendsTail: boolean
 }
 
 export class CommitGroup {
   readonly frame: Frame
-  /** A log's records are added in one go, so each log is here once. */
+  /** Each log appears once, because all of its records are added together. */
   readonly commits: LogCommit[] = []
   readonly markers: (() => void)[] = []
   readonly #state: NodeState
@@ -35,7 +35,7 @@ export class CommitGroup {
     this.#state = state
   }
 
-  /** State is applied as the record is put into the frame. */
+  /** Adds the record to the frame, and applies it to the state immediately. */
   add(log: Log, record: JournalRecord): void {
     this.frame.add(record)
     if (record.type === 'create') this.#state.add(log.state)
@@ -51,7 +51,7 @@ export class CommitGroup {
     state.append(piece)
   }
 
-  /** The state stays: only the piece's place in the journal changes. */
+  /** Journals a piece again. Only its location in the journal changes, not the log's state. */
   addCopy(log: Log, piece: Piece, data: Uint8Array, crc: number): void {
     this.frame.addPiece('copy', log.incarnation, piece, data, crc)
     this.touch(log)

@@ -1,10 +1,13 @@
-// The commit cycle: takes what the logs accepted into the journal, one group at a time, and tells them when it is durable.
+// The group commit loop: writes the changes that the logs accepted to the journal, one group at a time, and notifies the logs when
+// they are durable.
 //
-// Order (laws R3, R4): per log, changes are journaled in the order in which they were accepted, hard state aside, which
-// may go ahead. State is applied when a record is put into a frame; the frame's sync makes it durable. A log's large
-// appends are written to its segment first; their extents, and whatever the log accepted after them, go into a later
-// frame. A truncation takes everything that the log accepted after it into the same frame (law R1). A floor is
-// journaled no later than the install that needs it, and a tombstone together with its drop and with the next creation (law R7).
+// Ordering (laws R3, R4):
+// - A log's changes are journaled in the order of acceptance. Only hard state may overtake.
+// - State is applied when a record is added to a frame, and becomes durable with the frame's fsync.
+// - Large appends are written to their segment first. Their extent records, and the log's later changes, go into a later frame.
+// - A truncation shares its frame with everything that the log accepted after it (law R1).
+// - A floor is journaled no later than the install that needs it. A tombstone is journaled with its drop, and with the next creation
+//   (law R7).
 
 import { asOffset } from '../../base/brand.ts'
 import { crc32c } from '../../base/crc32c.ts'
@@ -20,17 +23,17 @@ import type { NodeState } from './node-state.ts'
 import { dataOf } from '../cache/piece.ts'
 import { crcOfBatches } from '../segments/segment-writer.ts'
 
-/** What the committer leaves to others: everything that touches segment files. */
+/** The committer's callbacks into the rest of the store, including everything that touches segment files. */
 export interface CommitHooks {
-  /** Writes the appends, and what of the log is in the journal only, to segments. */
+  /** Writes the log's journaled tail and these appends directly to segments. */
   writeDirect(log: Log, appends: readonly AppendOp[]): void
   /** Finds `keptBytes` for the truncation in the segment file, then wakes the log. */
   resolveCut(log: Log, op: TruncateOp): void
-  /** Bytes left the queue of accepted ones. */
+  /** Called when bytes leave the queue of accepted appends. */
   unqueued(bytes: number): void
-  /** There is no place for data, or not for this frame at all; `bytes` is what was wanted. */
+  /** Called when a frame of `bytes` does not fit in the journal. */
   journalFull(bytes: number): void
-  /** Truncations, installs, log starts and drops that are durable now: files may follow. */
+  /** Called once truncations, installs, log start changes or drops are durable, so that they can be applied to the files. */
   filesMayFollow(log: Log): void
   /** Whether producers' appends must wait for memory. `roomChanged` ends the wait. */
   holdsBackAppends(): boolean
@@ -48,7 +51,7 @@ export class Committer {
   readonly #groupBytesMax: number
   readonly #directBytesMin: number
   #ready: Log[] = []
-  /** Logs with changes that have no place in the journal at the moment. */
+  /** Logs whose changes are waiting for journal space or memory. */
   readonly #stalled = new Set<Log>()
   #scheduled = false
   #running = false
@@ -86,7 +89,7 @@ export class Committer {
     })
   }
 
-  /** There may be a place for what was stalled. */
+  /** Retries the stalled logs, because space may have become available. */
   roomChanged(): void {
     const stalled = [...this.#stalled]
     this.#stalled.clear()
@@ -125,7 +128,7 @@ export class Committer {
     return group
   }
 
-  /** Takes changes until one has to wait. */
+  /** Moves the log's queued changes into the group, until one has to wait. */
   #takeQueue(group: CommitGroup, log: Log, isHeldBack: boolean): void {
     const { queue, files } = log
     let compound = false
@@ -148,7 +151,7 @@ export class Committer {
     }
   }
 
-  /** The appends at the queue's front. False if what follows them has to wait. */
+  /** Takes the appends at the front of the queue. Returns false if the operations after them must wait. */
   #takeAppends(group: CommitGroup, log: Log, isHeldBack: boolean): boolean {
     const { queue } = log
     if (this.#goesDirect(log)) {
@@ -188,7 +191,7 @@ export class Committer {
         break
       case 'truncate':
         this.#takeTruncate(group, log, op)
-        // All that is left of a chunk may be in the segment, and no writeback may follow.
+        // Release chunks now, because what remains of them may already be in the segment, and no writeback may follow.
         log.tail.letGo(log.cleanBelow)
         break
       case 'install':
@@ -198,7 +201,7 @@ export class Committer {
       case 'release':
         this.#noteRemoved(log, op.offset)
         group.add(log, { type: op.kind, incarnation, offset: op.offset })
-        // What was in the journal only may have gone with it.
+        // This may also have removed data that was only in the journal.
         log.tail.letGo(log.cleanBelow)
         this.#filesFollow(group, log)
         break
@@ -249,7 +252,7 @@ export class Committer {
     group.add(log, { type: 'install', incarnation, logStart, ...above, epochs, tombstonesRemovedBelow })
   }
 
-  /** Behind a truncation in one frame it is left out: what the truncation's place was found in is the old file. */
+  /** A replacement is rejected in a frame with a truncation, because the truncation's byte position refers to the old file. */
   #takeReplace(group: CommitGroup, log: Log, op: ReplaceOp, compound: boolean): void {
     const first = op.replaced[0]
     const last = op.replaced.at(-1)
@@ -300,7 +303,10 @@ export class Committer {
     return true
   }
 
-  /** Copies of pieces so that an older journal file can go; they are control, or a full journal could not be emptied. */
+  /**
+   * Copies pieces forward so that an old journal file can be recycled. They count as control records, or a full journal could not be
+   * emptied.
+   */
   #takeCopies(group: CommitGroup, log: Log): boolean {
     const { copyUpTo } = log.queue
     if (copyUpTo === 0) return true
@@ -325,17 +331,17 @@ export class Committer {
     group.touch(log).hardState = hardState
   }
 
-  /** Enough new bytes to be written to the segment at once, and nothing in the way. */
+  /** Whether the queued appends are large enough to bypass the journal, and nothing prevents writing to the segment. */
   #goesDirect(log: Log): boolean {
     if (log.files.isJournalOnly || log.files.barrierLsn > this.#writer.durableLsn) return false
     return log.queue.startsWithAppends(this.#directBytesMin)
   }
 
-  /** Whether every truncation of the queue knows where it cuts: they go into one frame with what lies between them. */
+  /** Whether every queued truncation knows its byte position. All must, because they share one frame with the operations between them. */
   #resolved(log: Log): boolean {
     let cutTo: number = log.state.fileEnd
     for (const op of log.queue) {
-      // What comes after it cuts nothing that is there now.
+      // Truncations after an install don't affect the existing files.
       if (op.kind === 'install') return true
       if (op.kind !== 'truncate' || op.to.offset >= cutTo) continue
       cutTo = op.to.offset
@@ -346,7 +352,7 @@ export class Committer {
     return true
   }
 
-  /** Whether the frame can take so many more bytes of control records and their data. If not, the log is postponed. */
+  /** Whether the frame has space for this many more bytes of control records and data. If not, the log is postponed. */
   #hasPlace(group: CommitGroup, log: Log, [metaBytes, dataBytes]: readonly [number, number]): boolean {
     const bytes = group.frame.bytesWith(metaBytes, dataBytes)
     if (this.#slots.fits(bytes, true)) return true
@@ -355,7 +361,7 @@ export class Committer {
   }
 
   #postpone(group: CommitGroup, log: Log, frameBytes: number): void {
-    // A frame that has records is written first: what does not fit behind it may fit into the next file.
+    // Write a non-empty frame first, because what does not fit after it may fit in the next file.
     if (group.frame.records > 0) return this.wake(log)
     this.#stalled.add(log)
     this.#hooks.journalFull(frameBytes)

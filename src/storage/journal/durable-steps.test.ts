@@ -1,5 +1,5 @@
-// What makes something durable is a sequence of steps, each of which must be waited for before the next, and the last before
-// anybody is told. Here the sequences stand written out; and whichever of the steps does not come to an end, nobody is told.
+// Tests the step sequences that make data durable. Each step must complete before the next starts, and the last before success is
+// reported. The tests spell out each sequence, and check that nothing is reported if any one step hangs.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -17,9 +17,9 @@ import { append, create, found, isStep, position, World } from '../testing/world
 
 interface Scenario {
   readonly name: string
-  /** Brings the world to where it begins, and returns what begins it. */
+  /** Sets up the scenario, and returns the function that starts it. */
   readonly prepare: (world: World) => Promise<() => Promise<unknown>>
-  /** What must be done, in this order. */
+  /** The required disk operations, in order. */
   readonly steps: readonly string[]
 }
 
@@ -42,7 +42,7 @@ const SCENARIOS: readonly Scenario[] = [
       'sync /data/chronik.json.tmp',
       'rename /data/chronik.json',
       'syncDirectory /data',
-      // From here on it is the start of any store.
+      // The remaining steps are those of any store startup.
       'syncDirectory /data',
       'syncDirectory /data/journal',
       ...CHECKPOINT,
@@ -280,7 +280,7 @@ const SCENARIOS: readonly Scenario[] = [
       'syncDirectory /data',
       ...CHECKPOINT,
       ...whole('suspect.json'),
-      // From here on it is the start of any store.
+      // The remaining steps are those of any store startup.
       'syncDirectory /data',
       'syncDirectory /data/journal',
       ...CHECKPOINT,
@@ -356,7 +356,7 @@ for (const { name, prepare, steps } of SCENARIOS) {
   })
 }
 
-test('what a crash left of a file does not show in its successor', async () => {
+test('a partial file left by a crash does not leak into its replacement', async () => {
   const world = new World()
   const { disk } = world
   const left = await world.do(disk.open('/x.tmp', 'create'))
@@ -365,9 +365,9 @@ test('what a crash left of a file does not show in its successor', async () => {
   assert.equal(await world.bytesOf('/x'), 5)
 })
 
-test('a journal file whose name a killed process did not make durable may be used all the same', async () => {
+test('a journal file is safe to use even if a killed process never fsynced its directory entry', async () => {
   const world = new World()
-  // The first is that of the start itself: it must come through for files to be made.
+  // The first call belongs to the startup itself, and must succeed for files to be created.
   let times = 0
   world.disk.holds = ({ operation, path }) => operation === 'syncDirectory' && path === '/data/journal' && times++ > 0
   void world.opening()

@@ -1,11 +1,11 @@
-// Who asks when everything that was accepted is durable. Those who ask in one turn share one round over the logs: a thousand logs that
-// open together would each go over all.
+// Waits until all accepted changes are durable. Callers in the same event loop turn share one pass over the logs, because otherwise a
+// thousand logs that open together would each scan all the others.
 
 import type { Log } from '../log/log.ts'
 
 export class Flushes {
   readonly #logs: () => Iterable<Log>
-  /** A round that has not begun. */
+  /** The next pass, which has not started yet. */
   #next: Promise<void> | undefined
 
   constructor(logs: () => Iterable<Log>) {

@@ -1,4 +1,4 @@
-// What a start reads again of the journal's files, against the files themselves.
+// Tests loading tails from the journal files during recovery.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

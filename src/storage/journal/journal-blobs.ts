@@ -17,7 +17,7 @@ interface JournalFile {
 
 type Tail = Pick<LogState, 'id' | 'tail'>
 
-/** Gives every piece its bytes. Throws FormatError if any are missing or fail their CRC. */
+/** Loads the bytes of every piece. Throws FormatError if any are missing or fail their CRC. */
 export async function loadTails(logs: readonly Tail[], files: readonly JournalFile[]): Promise<void> {
   const wanted = new Map<number, { readonly file: JournalFile['file']; readonly reads: Piece[][] }>()
   for (const { file, head } of files) if (head !== undefined) wanted.set(head.sequence, { file, reads: [] })
@@ -32,7 +32,7 @@ export async function loadTails(logs: readonly Tail[], files: readonly JournalFi
       read.push(piece)
     }
   }
-  // The files are read side by side: after a power cut, every read waits for the disk.
+  // Read the files in parallel, because after a power cut every read has to go to the disk.
   const loading = [...wanted.values()].map(({ file, reads }) => loadFile(file, Object.values(reads)))
   const damaged = (await Promise.all(loading)).find((piece) => piece !== undefined)
   if (damaged === undefined) return

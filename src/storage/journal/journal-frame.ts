@@ -1,25 +1,26 @@
-// How the journal's bytes are laid out. A journal file ("slot") starts with a head that says which generation and which
-// file of the journal's sequence it currently is; then frames follow, one per commit group, 8-byte aligned. A frame is
-// all or nothing: its CRC covers generation, salt, LSN, the predecessor's CRC and every record; the records carry the
-// CRCs of the data blobs (law R4). So neither a stale frame of a recycled slot nor one after a torn frame is ever taken.
+// The journal's on-disk layout. A journal file ("slot") starts with a header that gives its generation and sequence number. Frames
+// follow, one per commit group, 8-byte aligned. A frame is atomic: its CRC covers the generation, salt, LSN, the previous frame's CRC
+// and every record, and the records carry the CRCs of the data blobs (law R4). Replay therefore never accepts a stale frame of a
+// recycled slot, or a frame after a torn one.
 //
-// Slot head, 64 bytes: "CHRJ", version u16, 0 u16, generation u32, salt u32, sequence i64, capacity i64, first LSN i64,
-//   0 …, CRC-32C u32 (of the 60 bytes before).
-// Frame, 48 bytes: "CHRF", meta bytes u32, data bytes u32, record count u32, generation u32, salt u32, LSN i64, previous
-//   frame's CRC u32, data blobs' total CRC is in the records; 0 u32, 0 u32, CRC-32C u32 (of the 44 bytes before, then the
-//   meta section). Then the meta section (records) and the data section (blobs), padded to 8 bytes.
+// Slot header, 64 bytes: "CHRJ", version u16, 0 u16, generation u32, salt u32, sequence i64, capacity i64, first LSN i64, zero
+// padding, CRC-32C u32 (of the preceding 60 bytes).
+//
+// Frame header, 48 bytes: "CHRF", meta bytes u32, data bytes u32, record count u32, generation u32, salt u32, LSN i64, previous
+// frame's CRC u32, 0 u32, 0 u32, CRC-32C u32 (of the preceding 44 bytes, then the meta section). The meta section (records) and the
+// data section (blobs) follow, padded to 8 bytes.
 
 import { crc32c } from '../../base/crc32c.ts'
 import { ByteReader, ByteWriter, FormatError, NewerFormatError } from '../byte-io.ts'
 
-/** 2: creation with a descriptor, hard state with `suspect`, install. */
+/** Version 2 adds descriptors to create records, `suspect` to hard state, and install records. */
 const JOURNAL_VERSION = 2
 export const SLOT_HEAD_BYTES = 64
 export const FRAME_HEAD_BYTES = 48
 const SLOT_MAGIC = 0x4348524a
 export const FRAME_MAGIC = 0x43485246
 
-/** One start of the store: a number that grows, and a random salt in case a start died before it could be counted. */
+/** Identifies one run of the store: an increasing number, plus a random salt in case a run crashed before its number was persisted. */
 export interface Generation {
   readonly number: number
   readonly salt: number
@@ -30,7 +31,7 @@ export const sameGeneration = (generation: Generation, other: Generation): boole
 
 export interface SlotHead {
   readonly generation: Generation
-  /** Place of the file in the journal; grows by one with each file, over generations. */
+  /** The file's sequence number in the journal. It increases by one per file, across generations. */
   readonly sequence: number
   readonly capacity: number
   readonly firstLsn: number
@@ -61,7 +62,7 @@ export function encodeSlotHead(head: SlotHead): Uint8Array {
   return out.view()
 }
 
-/** Undefined where there is no whole head (a slot that was never used, or a torn one). Throws FormatError for a newer version. */
+/** Returns undefined if there is no intact header (an unused slot or a torn write). Throws FormatError for a newer version. */
 export function decodeSlotHead(bytes: Uint8Array): SlotHead | undefined {
   if (bytes.length < SLOT_HEAD_BYTES) return undefined
   const input = new ByteReader(bytes)
@@ -84,7 +85,7 @@ export function decodeSlotHead(bytes: Uint8Array): SlotHead | undefined {
 export const frameBytes = (metaBytes: number, dataBytes: number): number =>
   Math.ceil((FRAME_HEAD_BYTES + metaBytes + dataBytes) / 8) * 8
 
-/** The head of a frame over the encoded records `meta`. */
+/** Encodes the header of a frame whose encoded records are `meta`. */
 export function encodeFrameHead(
   head: Omit<FrameHead, 'crc' | 'metaBytes'>,
   meta: Uint8Array,
@@ -105,7 +106,7 @@ export function encodeFrameHead(
   return { bytes: out.view(), crc }
 }
 
-/** Undefined where no frame head can be. The CRC is not checked here: `frameCrc` needs the meta section. */
+/** Returns undefined if the bytes can't be a frame header. Does not check the CRC, because `frameCrc` needs the meta section. */
 export function decodeFrameHead(bytes: Uint8Array, at: number): FrameHead | undefined {
   if (at + FRAME_HEAD_BYTES > bytes.length) return undefined
   const input = new ByteReader(bytes, at)

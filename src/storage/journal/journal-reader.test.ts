@@ -1,5 +1,5 @@
-// The journal as a sequence of bytes: whatever is damaged, stale or torn, replay takes a prefix of what was written, and
-// says so when more than the last frame is missing (law R4).
+// Tests journal replay with damaged, stale and torn bytes. Replay must return a prefix of what was written, and fail if more than the
+// last frame is missing (law R4).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -86,18 +86,18 @@ async function replay(files: readonly Uint8Array[], firstLsn = 1, windowBytes = 
 
 const DATA = [100, 0, 333] as const
 
-test('frames are read in order, over file borders', async () => {
+test('frames are read in order, across file boundaries', async () => {
   assert.deepEqual(await replay(journal([DATA, DATA, [1]])), [1, 2, 3, 4, 5, 6, 7])
   assert.deepEqual(await replay([]), [])
 })
 
-test('any byte of the last frame that is wrong takes that frame away, and nothing else', async () => {
+test('any corrupt byte in the last frame discards that frame and nothing else', async () => {
   const [clean] = journal([DATA])
   assert.ok(clean !== undefined)
   let start = SLOT_HEAD_BYTES
   for (const size of DATA.slice(0, 2)) start += frame(1, 0, new Uint8Array(size)).bytes.length
   const end = clean.findLastIndex((byte) => byte !== 0) + 1
-  // Two words of the head are unused, but its CRC covers them as well.
+  // Two words of the header are unused, but its CRC covers them too.
   for (let at = start; at < end; at++) {
     const bytes: Uint8Array = clean.slice()
     bytes[at]! ^= 1
@@ -113,7 +113,7 @@ test('a bad frame before a later one is corruption, in the same file and in the 
   }
 })
 
-test('a file whose head is damaged is not passed over', async () => {
+test('a file with a damaged header is not silently skipped', async () => {
   for (const files of [journal([DATA]), journal([DATA, DATA]), journal([[100], [0]])]) {
     for (const [i] of files.entries()) {
       const damaged = files.map((file) => file.slice())
@@ -123,7 +123,7 @@ test('a file whose head is damaged is not passed over', async () => {
   }
 })
 
-test('frames of an earlier use of the file are not taken', async () => {
+test('frames from an earlier use of the file are ignored', async () => {
   const [old] = journal([[200, 200, 200, 200]])
   const [fresh] = journal([[200]], 9)
   assert.ok(old !== undefined && fresh !== undefined)
@@ -133,7 +133,7 @@ test('frames of an earlier use of the file are not taken', async () => {
   assert.deepEqual(await replay([recycled], 9), [9])
 })
 
-test('frames of another generation are not taken, even with the right number', async () => {
+test('frames of another generation are ignored, even with the expected LSN', async () => {
   const files = journal([[100]])
   const [file] = files
   assert.ok(file !== undefined)
@@ -169,7 +169,7 @@ test('each file from the cursor on is read once, those before it not at all', as
       },
     },
   }))
-  // The fourth is missing, so that the fifth is beyond what can be reached.
+  // Remove the fourth file, so that the fifth is unreachable.
   slots.splice(3, 1)
   const [first, second] = [frame(1, 0, new Uint8Array(100).fill(2)), files[1]]
   assert.ok(second !== undefined)
@@ -181,7 +181,7 @@ test('each file from the cursor on is read once, those before it not at all', as
   assert.deepEqual(loads, [0, 1, 1, 0, 1])
 })
 
-test('a newer journal version is refused with both numbers', () => {
+test('a newer journal version is rejected with an error that names both versions', () => {
   const head = encodeSlotHead({ generation: GENERATION, sequence: 1, capacity: 1, firstLsn: 1 })
   const newer = new Uint8Array(head)
   newer[5] = 9
@@ -189,7 +189,7 @@ test('a newer journal version is refused with both numbers', () => {
   assert.throws(() => decodeSlotHead(newer), /version 9 is newer than 2/)
 })
 
-test('a head that is torn is no head', () => {
+test('a torn slot header is treated as absent', () => {
   const head = encodeSlotHead({ generation: GENERATION, sequence: 1, capacity: 1, firstLsn: 1 })
   assert.notEqual(decodeSlotHead(head), undefined)
   for (let at = 0; at < SLOT_HEAD_BYTES; at++) {
@@ -199,7 +199,7 @@ test('a head that is torn is no head', () => {
   }
 })
 
-test('epochs and offsets stay themselves through a frame', async () => {
+test('epochs and offsets round-trip through a frame', async () => {
   const meta = new ByteWriter()
   const record = {
     type: 'truncate',
@@ -223,7 +223,7 @@ test('epochs and offsets stay themselves through a frame', async () => {
   assert.deepEqual(seen, [{ record, place: undefined }])
 })
 
-test('frames and damage are found wherever a read ends', async () => {
+test('frames and corruption are detected wherever a read window ends', async () => {
   const whole = journal([DATA, DATA])
   const [damaged] = journal([[100, 100, 100]])
   // The second frame has a plausible head, but only the third proves the damage.

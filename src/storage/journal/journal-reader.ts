@@ -1,5 +1,5 @@
-// Reads the journal back: from a checkpoint's cursor on, frame by frame, to the last whole one. A bad frame followed by
-// any later frame is corruption, since a frame is written only after the one before was synced (law R4).
+// Replays the journal frame by frame, from a checkpoint's cursor to the last intact frame. A bad frame followed by any later frame is
+// corruption, because a frame is written only after the previous one was fsynced (law R4).
 
 import { crc32c } from '../../base/crc32c.ts'
 import { ByteReader, FormatError } from '../byte-io.ts'
@@ -21,13 +21,13 @@ import type { JournalPlace } from '../cache/piece.ts'
 
 export interface ReadableSlot extends SizedFile {
   readonly name: string
-  /** Undefined where it can't be read. A file that was never used is not given at all. */
+  /** Undefined if the header is unreadable. Files that were never used are not passed in at all. */
   readonly head: SlotHead | undefined
 }
 
 export interface ReadRecord {
   readonly record: JournalRecord
-  /** Of the blob, with `append` and `copy`. */
+  /** The location of the blob, for `append` and `copy` records. */
   readonly place: JournalPlace | undefined
 }
 
@@ -41,7 +41,7 @@ export interface ReadFrame {
   readonly records: readonly ReadRecord[]
 }
 
-/** The frame at `at`, decoded and with every blob checked; undefined if it is not whole. `bytes` start at `origin` of the file. */
+/** Decodes the frame at `at` and verifies its blobs. Returns undefined if it is not intact. `origin` is the file position of `bytes`. */
 export function readFrameAt(
   bytes: Uint8Array,
   at: number,
@@ -71,7 +71,7 @@ export function readFrameAt(
   return { head, frame: { lsn: head.lsn, crc: head.crc, sequence, position: origin + at, nextPosition, records } }
 }
 
-/** Calls `onFrame` with every whole frame from the cursor on. Throws FormatError when the journal is damaged. */
+/** Calls `onFrame` for every intact frame from the cursor on. Throws FormatError if the journal is corrupt. */
 export async function replayJournal(
   slots: readonly ReadableSlot[],
   cursor: JournalCursor,
@@ -110,8 +110,8 @@ export async function replayJournal(
   }
   for (const slot of slots) {
     if (slot.head !== undefined) continue
-    // Head and first frame share a sector, so that a torn write leaves both or neither: a whole frame behind a bad head
-    // was synced with it.
+    // The header and the first frame share a sector, so a torn write leaves both or neither. An intact frame after a bad header
+    // therefore means that the header was damaged after its fsync.
     await checkNothingAfter(window, slot, SLOT_HEAD_BYTES, { cursor, nextLsn: nextLsn - 1 })
   }
   return { nextLsn, last }
@@ -122,7 +122,7 @@ interface Expected {
   readonly nextLsn: number
 }
 
-/** The bytes from `position` on, as far as the frame head there claims, if there is one. */
+/** Reads the frame at `position`, using the length in its header. Returns undefined if there is no header. */
 async function frameBytesAt(window: FileWindow, slot: ReadableSlot, position: number): Promise<Uint8Array | undefined> {
   const head = decodeFrameHead(await window.at(slot, position, FRAME_HEAD_BYTES), 0)
   return head && (await window.at(slot, position, frameBytes(head.metaBytes, head.dataBytes)))
@@ -144,7 +144,7 @@ function nextFrame(
   return found.frame
 }
 
-/** A frame of this generation above the expected LSN proves that the expected one was once synced. */
+/** Throws if the slot has a frame of this generation above the expected LSN, which proves that the missing frame was once durable. */
 async function checkNothingAfter(
   window: FileWindow,
   slot: ReadableSlot,
@@ -156,7 +156,7 @@ async function checkNothingAfter(
     if (bytes.length < FRAME_HEAD_BYTES) return
     const at = [...magicsIn(bytes)].find((each) => isLater(decodeFrameHead(bytes, each), expected))
     if (at === undefined) {
-      // A head may lie across the window's end.
+      // Overlap the windows, because a header may straddle their boundary.
       position += bytes.length - FRAME_HEAD_BYTES + 1
       continue
     }
@@ -176,7 +176,7 @@ function isLater(head: FrameHead | undefined, { cursor, nextLsn }: Expected): bo
   return sameGeneration(head.generation, cursor.generation)
 }
 
-/** All whole frames of a file, whether they can be reached or not. */
+/** Yields all intact frames in a file, including those that replay can't reach. */
 export function* framesIn(bytes: Uint8Array): Generator<ReadFrame> {
   for (const at of magicsIn(bytes)) {
     const found = readFrameAt(bytes, at, 0)
@@ -191,7 +191,7 @@ function* magicsIn(bytes: Uint8Array): Generator<number> {
   for (let at = buffer.indexOf(magic); at >= 0; at = buffer.indexOf(magic, at + 1)) yield at
 }
 
-/** The head at `at` if it and the meta section pass their CRC. */
+/** Returns the header at `at` if it and the meta section pass their CRC. */
 function wholeFrameHead(bytes: Uint8Array, at: number): FrameHead | undefined {
   const head = decodeFrameHead(bytes, at)
   if (head === undefined) return undefined

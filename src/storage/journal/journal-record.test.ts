@@ -88,7 +88,7 @@ function plain(each: JournalRecord): JournalRecord {
   return { ...each }
 }
 
-test('records come back as they were written, one after the other', () => {
+test('a sequence of records round-trips', () => {
   fc.assert(
     fc.property(fc.array(record, { maxLength: 8 }), (records) => {
       const out = new ByteWriter(8)
@@ -106,7 +106,7 @@ test('records come back as they were written, one after the other', () => {
   )
 })
 
-test('a record that ends early or has no known type is a format error', () => {
+test('a truncated record or an unknown record type is a format error', () => {
   fc.assert(
     fc.property(record, fc.nat(), (each, cut) => {
       const out = new ByteWriter()
@@ -118,7 +118,7 @@ test('a record that ends early or has no known type is a format error', () => {
   assert.throws(() => decodeRecord(new ByteReader(new Uint8Array(64).fill(99))), FormatError)
 })
 
-/** As of level 6 of formats. */
+/** The encoding as of feature level 6. */
 const ABOVE_THE_LOG_START = [
   ['0e00000000000000070000000000000009', { type: 'release', incarnation: 7, offset: asOffset(9) }],
   [
@@ -134,7 +134,7 @@ const ABOVE_THE_LOG_START = [
   ],
 ] as const satisfies readonly (readonly [string, JournalRecord])[]
 
-test('what brings a log to begin above its log start is written as ever', () => {
+test('the encoding of records that put the local start above the log start is unchanged', () => {
   for (const [bytes, value] of ABOVE_THE_LOG_START) {
     assert.deepEqual(decodeRecord(new ByteReader(Buffer.from(bytes, 'hex'))), value)
     const out = new ByteWriter()
@@ -143,7 +143,7 @@ test('what brings a log to begin above its log start is written as ever', () => 
   }
 })
 
-test('creations and hard states of version 1 are still read', () => {
+test('version 1 create and hard state records are still readable', () => {
   const create = new ByteWriter()
   create.u8(1)
   create.i64(7)

@@ -1,10 +1,10 @@
-// The journal's records: every change of every log on the node (law R3). A record names the log by its incarnation, so
-// that replay skips the dead (law R10). Bytes of batches lie in the frame's data section, one blob after the other in
-// record order; the record carries the blob's length and CRC.
+// The journal's records, which describe every change to every log on the node (law R3). A record identifies its log by incarnation,
+// so that replay skips dropped logs (law R10). Batch bytes are stored as blobs in the frame's data section, in record order, and the
+// record carries its blob's length and CRC.
 //
-// Layout of one record (big-endian): type u8, incarnation i64, then the fields in the order of the interfaces below.
-// The format's version stands in the head of each journal file. A type's layout never changes: a record that needs other
-// fields gets a new type, and the old one is still read.
+// Record layout (big-endian): type u8, incarnation i64, then the fields in the order of the interfaces below. The format version is
+// in each journal file's header. A type's layout never changes. A record that needs different fields gets a new type, and the old
+// type stays readable.
 
 import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
 import type { LeaderEpoch, LogId, Offset } from '../../base/brand.ts'
@@ -26,7 +26,7 @@ export interface CreateRecord {
   readonly type: 'create'
   readonly incarnation: number
   readonly id: LogId
-  /** Folder name below `logs/`, with the incarnation in it. */
+  /** The folder name under `logs/`, which includes the incarnation. */
   readonly directory: string
   readonly config: LogConfig
   readonly descriptor: Uint8Array
@@ -37,7 +37,10 @@ export interface DropRecord {
   readonly incarnation: number
 }
 
-/** Law R7: what the replica leaves behind. It directly precedes the drop, in the same frame; the next creation of the id ends it. */
+/**
+ * The hard state that a removed replica leaves behind (law R7). It directly precedes the drop in the same frame. Recreating the log
+ * clears it.
+ */
 export interface TombstoneRecord {
   readonly type: 'tombstone'
   readonly incarnation: number
@@ -50,7 +53,7 @@ export interface HardStateRecord {
   readonly hardState: StoredHardState
 }
 
-/** M(epoch, start), law R1. */
+/** The start of a leader epoch: the marker M(epoch, start) of law R1. */
 export interface EpochStartRecord {
   readonly type: 'epoch-start'
   readonly incarnation: number
@@ -71,54 +74,54 @@ export interface BytesRecord {
   readonly crc: number
 }
 
-/** The bytes of base … end are in the segment file, synced: new ones at the log end, or a tail that was journaled before. */
+/** Records that offsets `base` to `end` are fsynced in a segment file. They are either new data, or a tail that was journaled earlier. */
 export interface ExtentRecord {
   readonly type: 'extent'
   readonly incarnation: number
-  /** Of the last byte. */
+  /** The leader epoch at the end of the extent. */
   readonly epoch: LeaderEpoch
   readonly base: Offset
   readonly end: Offset
   /** Base offset of the segment. */
   readonly segment: Offset
-  /** Position in the file; 0 starts the segment. */
+  /** The byte position in the segment file. 0 starts a new segment. */
   readonly position: number
   readonly bytes: number
   readonly crc: number
   readonly maxTimestampMs: number
-  /** Timestamp of the extent's first batch, by which a segment's age is told. */
+  /** The timestamp of the extent's first batch, which determines a new segment's age. */
   readonly firstTimestampMs: number
 }
 
-/** Law R1: cut to the position (epoch, offset). */
+/** Truncates the log to the position (epoch, offset); see law R1. */
 export interface TruncateRecord {
   readonly type: 'truncate'
   readonly incarnation: number
   readonly epoch: LeaderEpoch
   readonly offset: Offset
-  /** Where the offset lies inside a segment file or inside one journaled piece: the bytes of it that stay. Otherwise 0. */
+  /** If the offset falls inside a segment file or a journaled piece, the number of its bytes that remain. Otherwise 0. */
   readonly keptBytes: number
 }
 
-/** The whole log is replaced by one that is empty from `begin` on. */
+/** Replaces the whole log with an empty one whose end offset is `begin`. */
 export interface InstallRecord {
   readonly type: 'install'
   readonly incarnation: number
   readonly logStart: Offset
-  /** Above the log start; that, where it is left out. */
+  /** The first local offset, if it is above the log start offset. Defaults to `logStart`. */
   readonly begin?: Offset
   readonly tombstonesRemovedBelow: Offset
   readonly epochs: readonly EpochStart[]
 }
 
-/** `log-start`: readers may not ask for what lies below. `release`: they may, and another place has it. */
+/** `log-start`: data below the offset is deleted. `release`: it is deleted only locally, and stays readable from tiered storage. */
 export interface StartRecord {
   readonly type: 'log-start' | 'release'
   readonly incarnation: number
   readonly offset: Offset
 }
 
-/** Segments from `base` up to `end` are one now: its bytes are in the swap file of that revision, synced. */
+/** Replaces the segments from `base` to `end` with a single one, whose bytes are already fsynced in the swap file of that revision. */
 export interface ReplaceRecord {
   readonly type: 'replace'
   readonly incarnation: number
@@ -129,7 +132,7 @@ export interface ReplaceRecord {
   readonly bytes: number
   readonly crc: number
   readonly maxTimestampMs: number
-  /** Tombstones and transaction markers below it may be gone from the log now (law R10). */
+  /** Tombstones and transaction markers below this offset may have been removed (law R10). */
   readonly tombstonesRemovedBelow: Offset
 }
 
@@ -161,13 +164,13 @@ const TYPES: { readonly [K in JournalRecord['type']]: number } = {
   release: 14,
   tombstone: 19,
 }
-/** Of a log that begins above its log start, since level 6 of formats; others are written as before. */
+/** The type of an install whose local start is above its log start (feature level 6). Other installs keep the original type. */
 const INSTALL_ABOVE = 15
-/** Since feature level 12, and only for records that have a floor or voters. This install always has `begin`. */
+/** Types since feature level 12, used only for records that have a floor or voters. `INSTALL_WITH_VOTERS` always includes `begin`. */
 const HARD_STATE_WITH_FLOOR = 16
 const EPOCH_START_WITH_VOTERS = 17
 const INSTALL_WITH_VOTERS = 18
-/** As version 1 of the journal had them: without a descriptor, and without `suspect`. */
+/** The record types of journal version 1, which have no descriptor and no `suspect` flag. */
 const OLD_CREATE = 1
 const OLD_HARD_STATE = 3
 
@@ -182,7 +185,7 @@ function typeOf(record: JournalRecord): number {
   return TYPES[record.type]
 }
 
-/** Apart from the other types, so that the code for every append sees one shape of object. */
+/** Encodes an append or copy. It is separate from `encodeRecord` so that this hot path stays monomorphic. */
 export function encodeBytes(out: ByteWriter, record: BytesRecord): void {
   out.u8(record.type === 'append' ? TYPES.append : TYPES.copy)
   out.i64(record.incarnation)
@@ -370,7 +373,7 @@ function decodeReplace(input: ByteReader, incarnation: number): ReplaceRecord {
   }
 }
 
-/** Of logs made before there were descriptors. */
+/** The descriptor of logs that were created before descriptors existed. */
 export const NO_DESCRIPTOR = new Uint8Array(0)
 
 export function writeDescriptor(out: ByteWriter, descriptor: Uint8Array): void {

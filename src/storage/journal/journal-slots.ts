@@ -1,8 +1,8 @@
-// The journal's files: zero-filled once, then recycled. A slot is live while the last durable checkpoint or a piece of a
-// tail needs it, spare otherwise.
+// The journal's files ("slots"), which are zero-filled once and then recycled. A slot is live while the last durable checkpoint or a
+// piece of a tail needs it, and spare otherwise.
 //
-// Reserve: data may be journaled only while one whole spare slot stays untouched; votes, truncations, drops, log starts
-// and extents may use that one too, so that a full disk never stops them.
+// One whole spare slot is a reserve that data must leave untouched. Votes, truncations, drops, log start changes and extents may use
+// it, so that a full disk never blocks them.
 
 import { assert } from '../../base/assert.ts'
 import type { Disk, DiskFile } from '../../env/disk.ts'
@@ -33,7 +33,7 @@ export class JournalSlots {
   readonly #fileBytes: number
   readonly #bytesMax: number
   #active: ActiveSlot | undefined
-  /** Oldest first; the active one is not among them. */
+  /** The live slots other than the active one, oldest first. */
   #live: LiveSlot[] = []
   #spare: Slot[] = []
   #nextName = 1
@@ -56,7 +56,7 @@ export class JournalSlots {
     return name.endsWith(SUFFIX)
   }
 
-  /** Takes over the files found at start. */
+  /** Takes over the files found at startup. */
   adopt(live: readonly LiveSlot[], spare: readonly Slot[], nextSequence: number): void {
     this.#live = live.toSorted((a, b) => a.sequence - b.sequence)
     this.#spare = [...spare]
@@ -74,12 +74,12 @@ export class JournalSlots {
     return this.#spare.length
   }
 
-  /** The sequence that the next file to be begun gets. */
+  /** The sequence number that the next active file will get. */
   get nextSequence(): number {
     return this.#nextSequence
   }
 
-  /** Files that hold journal which may still be needed, oldest first, the active one last. */
+  /** The files whose contents may still be needed, oldest first, with the active one last. */
   get live(): readonly LiveSlot[] {
     return this.#active === undefined ? this.#live : [...this.#live, this.#active]
   }
@@ -91,12 +91,12 @@ export class JournalSlots {
     return sum
   }
 
-  /** The size of all files that were written to their end since the start. */
+  /** The total size of all files that have been filled since startup. */
   get filledBytes(): number {
     return this.#filledBytes
   }
 
-  /** About how much has been journaled since this place was written. */
+  /** Estimates how many bytes have been journaled since this location was written. */
   bytesSince(place: { readonly sequence: number; readonly position: number }): number {
     const { sequence, position } = this.#active ?? { sequence: this.#nextSequence, position: 0 }
     return (sequence - place.sequence) * this.#fileBytes + position - place.position
@@ -106,7 +106,7 @@ export class JournalSlots {
     return this.bytes + this.#fileBytes <= this.#bytesMax
   }
 
-  /** Whether a frame of `bytes` has a place now. `control` may use the reserve. */
+  /** Whether a frame of `bytes` fits now. A `control` frame may use the reserve. */
   fits(bytes: number, control: boolean): boolean {
     const active = this.#active
     if (active !== undefined && active.position + bytes <= active.capacity) {
@@ -116,7 +116,7 @@ export class JournalSlots {
     return this.#spare.some((slot) => SLOT_HEAD_BYTES + bytes <= slot.capacity)
   }
 
-  /** Bytes of data that the files already there can take, the reserve left alone. */
+  /** How many bytes of data the existing files can take without touching the reserve. */
   get dataRoom(): number {
     if (this.#spare.length === 0) return 0
     const active = this.#active
@@ -126,7 +126,7 @@ export class JournalSlots {
     return room
   }
 
-  /** The place for a frame that fits; begins the next slot where needed. */
+  /** Returns the slot for a frame that is known to fit, starting the next slot if necessary. */
   place(bytes: number): { readonly slot: ActiveSlot; readonly begun: boolean } {
     const active = this.#active
     if (active !== undefined && active.position + bytes <= active.capacity) {
@@ -142,7 +142,10 @@ export class JournalSlots {
     return { slot: begun, begun: true }
   }
 
-  /** Makes every live slot that is not needed a spare one, or removes it where it is of an odd size or beyond the bound. */
+  /**
+   * Turns live slots that are no longer needed into spares, or deletes them if their size is nonstandard or the journal is over its
+   * limit.
+   */
   async release(needed: (sequence: number) => boolean): Promise<void> {
     const freed = this.#live.filter((slot) => !needed(slot.sequence))
     this.#live = this.#live.filter((slot) => needed(slot.sequence))
@@ -183,7 +186,7 @@ export class JournalSlots {
     this.#spare.push({ name, file, capacity })
   }
 
-  /** Gives the space of one spare slot back to the file system; false when there is none that may go. */
+  /** Deletes one spare slot to free disk space. Returns false if none may be deleted. */
   async giveUpSpare(mayGo: (name: string) => boolean = () => true): Promise<boolean> {
     const i = this.#spare.findLastIndex((spare) => mayGo(spare.name))
     const [slot] = this.#spare.splice(i, i < 0 ? 0 : 1)

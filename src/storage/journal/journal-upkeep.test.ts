@@ -22,7 +22,7 @@ const QUIET: Partial<OpenStoreOptions> = {
   idleWritebackMs: 1_000_000,
 }
 
-/** Fills the journal with what no tail needs, until `done`. */
+/** Fills the journal with hard state records, which no tail references, until `done` returns true. */
 async function vote(world: World, store: Store, log: StoredLog, done: () => Promise<boolean> | boolean): Promise<void> {
   for (let votes = 0; !(await done()); votes++) {
     assert.ok(votes < 5000, 'it never comes to that')
@@ -68,7 +68,7 @@ test('a short tail is copied out of the older files, and only out of those', asy
   assert.deepEqual(await world.read(again), Buffer.concat([first, second]))
 })
 
-test('the journal stays within its bound also where quiet logs have a tail in each of its files', async () => {
+test('the journal stays within its limit even if quiet logs have tails in every file', async () => {
   const world = new World()
   const store = await world.open(QUIET)
   const busy = create(store, 'busy')
@@ -86,13 +86,13 @@ test('the journal stays within its bound also where quiet logs have a tail in ea
   }
 })
 
-test('a checkpoint takes the place of the last one only when the journal it speaks of is durable', async () => {
+test('a checkpoint replaces the previous one only once the frames that it covers are durable', async () => {
   const world = new World()
   const store = await world.open(QUIET)
   const [log, busy] = [create(store), create(store, 'busy')]
   append(log)
   await world.do(store.flush())
-  // Once a checkpoint is being written, the frame that is under way, which it covers, stays under way.
+  // Once a checkpoint write starts, stall the in-flight frame that it covers.
   let writing = false
   const isFrameUnderWay = (): boolean =>
     world.disk.calls.some(({ operation, path, ended }) => operation === 'write' && path.endsWith('.journal') && !ended)
@@ -116,7 +116,7 @@ test('a checkpoint takes the place of the last one only when the journal it spea
   assert.ok(renames(world) > before)
 })
 
-test('a file that was begun while a checkpoint was written is not recycled with it', async () => {
+test('a file started during a checkpoint write is not recycled by that checkpoint', async () => {
   const world = new World()
   // Two files: one is written, the other is the reserve, which votes may use.
   const options = { ...QUIET, journalBytesMax: 16 * 1024 }
@@ -135,7 +135,7 @@ test('a file that was begun while a checkpoint was written is not recycled with 
   await vote(world, store, log, () => active() === '/data/journal/000002.journal')
   world.disk.release()
   world.disk.holds = isRename
-  // The next checkpoint does not come into force: the last one must do.
+  // The next checkpoint never completes, so recovery must work from the previous one.
   await vote(world, store, log, () => begun() > checkpoints)
   const { term } = log.hardState
   for (let i = 0; i < 100; i++) {
@@ -149,7 +149,7 @@ test('a file that was begun while a checkpoint was written is not recycled with 
   assert.deepEqual(again.end, position(1, 0))
 })
 
-test('the journal finds room while a segment of another log is being written for long', async () => {
+test('the journal frees space during a slow segment write of another log', async () => {
   const world = new World()
   const store = await world.open({ ...QUIET, directBytesMin: 2048 })
   const [slow, busy] = [create(store, 'slow'), create(store, 'busy')]
@@ -170,7 +170,7 @@ test('the journal finds room while a segment of another log is being written for
   assert.equal(slow.durable.offset, 1)
 })
 
-test('a copy that finds no place at the end of the reserve gets another file', async () => {
+test('a copy that does not fit in the rest of the reserve gets another file', async () => {
   const world = new World()
   const store = await world.open({
     ...QUIET,
@@ -193,8 +193,8 @@ test('a copy that finds no place at the end of the reserve gets another file', a
   assert.equal(busy.durable.offset, 300)
 })
 
-test('the journal goes on when the file that is full is the only one that is left, and the bound leaves no other', async () => {
-  // Each leaves other files behind. In some of them a large one is written, and a full disk took one of the spare.
+test('the journal keeps going when its only file is full and the size limit allows no other', async () => {
+  // Each size leaves a different set of files. In some, a large file is active and a full disk has cost a spare.
   for (const large of [4500, 6000]) {
     for (const before of [0, 1, 2, 3, 4, 5]) {
       for (const files of [2, 3, 4]) await goesOn(large, before, files)
@@ -222,7 +222,7 @@ async function goesOn(large: number, before: number, files: number): Promise<voi
   assert.ok(await world.settles(store.flush()), `${large} after ${before}, ${files} files`)
 }
 
-test('a start has two files to replay at most, and a journal that no tail holds stays small', async () => {
+test('startup replays at most two files, and a journal that no tail references stays small', async () => {
   const world = new World()
   const store = await world.open({ ...QUIET, journalBytesMax: 1 << 20 })
   const busy = create(store, 'busy')
@@ -258,7 +258,7 @@ test('the journal grows while a checkpoint hangs, and a clean stop writes one of
   assert.equal(checkpoint?.state.logs.get(1)?.hardState.term, busy.hardState.term)
 })
 
-test('a checkpoint that only spares the next start some work costs no journal file on a full disk', async () => {
+test('an optional checkpoint does not cost a journal file on a full disk', async () => {
   const world = new World()
   const store = await world.open(QUIET)
   let refused = 0
@@ -273,7 +273,7 @@ test('a checkpoint that only spares the next start some work costs no journal fi
   assert.ok(!world.disk.calls.some(({ operation }) => operation === 'unlink'))
 })
 
-test('a long tail is written back where its file is to be recycled, and not from the newer files', async () => {
+test('a long tail is written back if its file is being recycled, but not if it is in newer files', async () => {
   const world = new World()
   const store = await world.open({ ...QUIET, journalBytesMax: 64 * 1024, copyForwardBytesMax: 0 })
   const busy = create(store, 'busy')
@@ -313,7 +313,7 @@ test('appends go on while old files wait for their writebacks, until the journal
   assert.deepEqual(await world.read(found(await world.open(QUIET))), Buffer.concat(sent))
 })
 
-test('tails that take too much memory are written back side by side, the more the shorter they are', async () => {
+test('tails that use too much memory are written back in parallel, and more at once if they are short', async () => {
   for (const [sizes, atOnce] of [
     [{ dirtyBytesMax: 4096, writebackBytes: 1 << 20 }, 16],
     [{ dirtyBytesMax: 4096, writebackBytes: 3000 }, 5],

@@ -1,4 +1,4 @@
-// The journal's writer: nobody is told that a frame is durable before its sync returned.
+// Tests that the journal writer never reports a frame as durable before its fsync has returned.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import { Simulation } from '../../env/sim/simulation.ts'
 import { JournalSlots } from './journal-slots.ts'
 import { JournalWriter } from './journal-writer.ts'
 
-test('who waits for a frame waits for its sync', async () => {
+test('waiting for a frame waits for its fsync', async () => {
   const simulation = new Simulation(1)
   const host = simulation.host('node')
   const env = host.boot()

@@ -1,5 +1,5 @@
-// Writes frames, one at a time: the next only after the sync of the last returned (law R4). A failed write or sync ends
-// the process: what the disk holds is then unknown.
+// Writes frames one at a time, each only after the previous one's fsync has returned (law R4). A failed write or fsync ends the
+// process, because the disk's contents are then unknown.
 
 import { assert } from '../../base/assert.ts'
 import type { DiskFile } from '../../env/disk.ts'
@@ -19,9 +19,9 @@ import type { JournalSlots } from './journal-slots.ts'
 import type { Piece } from '../cache/piece.ts'
 import type { JournalMetrics } from '../storage-metrics.ts'
 
-/** Blobs up to this size are copied into one buffer with the records; larger ones are written from where they lie. */
+/** Blobs up to this size are copied into one buffer with the records. Larger ones are written without copying. */
 const COPY_BYTES_MAX = 8 * 1024
-/** Enough for a full group. */
+/** The largest staging buffer that is kept between commits. It is enough for a full commit group. */
 const STAGING_KEPT_BYTES = 8 * 1024 * 1024
 
 interface Blob {
@@ -49,7 +49,7 @@ export class Frame {
     return frameBytes(this.#meta.length, this.dataBytes)
   }
 
-  /** The size it would have with `metaBytes` and `dataBytes` more. */
+  /** The frame's size after adding `metaBytes` and `dataBytes`. */
   bytesWith(metaBytes: number, dataBytes: number): number {
     return frameBytes(this.#meta.length + metaBytes, this.dataBytes + dataBytes)
   }
@@ -59,7 +59,7 @@ export class Frame {
     this.records++
   }
 
-  /** `data` and `crc` are the piece's. It gets its position when the frame is written. */
+  /** Adds a piece with its `data` and `crc`. The piece gets its journal location when the frame is written. */
   addPiece(type: BytesRecord['type'], incarnation: number, piece: Piece, data: Uint8Array, crc: number): void {
     const { base, end, maxTimestampMs, bytes } = piece
     encodeBytes(this.#meta, { type, incarnation, base, end, maxTimestampMs, bytes, crc })
@@ -109,12 +109,12 @@ export class JournalWriter {
     return this.#durableLsn
   }
 
-  /** An empty frame to fill; only one at a time. */
+  /** Returns an empty frame to fill. Only one may be in use at a time. */
   frame(): Frame {
     return new Frame(this.#meta)
   }
 
-  /** Where the frame after the last one begun will be. */
+  /** Returns the position that follows the last frame whose write has started. */
   cursor(): JournalCursor {
     const active = this.#slots.active
     return {
@@ -132,7 +132,7 @@ export class JournalWriter {
     await new Promise<void>((resolve) => this.#waiting.push({ lsn, resolve }))
   }
 
-  /** The frame's pieces have their places when it returns its promise, which settles when the frame is durable. */
+  /** Writes the frame, and resolves when it is durable. Its pieces get their journal locations synchronously. */
   commit(frame: Frame): Promise<void> {
     assert(!this.#busy, 'one group at a time')
     this.#busy = true
@@ -194,7 +194,7 @@ export class JournalWriter {
     }
   }
 
-  /** The frame as it goes to disk: small parts copied together, large blobs as they are. */
+  /** Returns the buffers to write: small parts copied together, large blobs uncopied. */
   #chunks(
     frame: Frame,
     { slotHead, head, meta }: { slotHead: Uint8Array | undefined; head: Uint8Array; meta: Uint8Array },

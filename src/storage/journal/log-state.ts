@@ -1,11 +1,11 @@
-// What the journal says of one log: the state after the records up to some LSN, a pure function of them (law R3). The
-// running store and recovery apply the same records through the same code; a checkpoint is this state written down.
+// The journaled state of one log: a pure function of the journal's records up to some LSN (law R3). The running store and recovery
+// apply the same records through the same code, and a checkpoint is this state serialized.
 //
 // Invariants:
-// - `segments` are ascending; the last one's `endOffset` is where the log's bytes in files end. The file of a segment
-//   holds at least `bytes` bytes, durable before the extent record was journaled; what lies above them is garbage.
-// - `tail` are pieces that are in the journal only: contiguous, from the end of the files to `endOffset`.
-// - An extent that covers pieces of the tail takes them over whole.
+// - `segments` are ascending, and the last one's `endOffset` is where the log's data in files ends. A segment's file holds at least
+//   `bytes` bytes, which were durable before the extent record was journaled. Anything beyond them is garbage.
+// - `tail` holds the pieces that are only in the journal. They are contiguous from the end of the files to `endOffset`.
+// - An extent covers pieces of the tail only in full.
 // - A truncation is applied to files only after its record is durable, and no extent is written before that either.
 
 import { assert } from '../../base/assert.ts'
@@ -29,18 +29,18 @@ import type { StoredHardState, LogConfig } from '../store.ts'
 export interface SegmentState {
   readonly baseOffset: Offset
   endOffset: Offset
-  /** Of the file, as far as it counts. */
+  /** The valid length of the file. */
   bytes: number
-  /** An upper bound: a truncation leaves it. -1 without timestamps. */
+  /** An upper bound, because a truncation does not lower it. -1 if there are no timestamps. */
   maxTimestampMs: number
   readonly firstTimestampMs: number
-  /** Of the file: 0 as first written; another one, never used before, each time it is replaced as a whole. */
+  /** The file's revision: 0 when first written, and a new, unique number each time the whole file is replaced. */
   revision: number
-  /** When the file was last written, as a start found it, if its timestamps are missing or in the future. Not journaled. */
+  /** The file's modification time at startup, set only if its timestamps are missing or in the future. Not journaled. */
   writtenMs?: number | undefined
-  /** Its index files are whole and synced. Otherwise a start deletes the time index. */
+  /** True if the index files are complete and fsynced. Otherwise startup deletes the time index. */
   indexed: boolean
-  /** Closed by `segment.ms`: it gets no more records, even while it is the last one. Not journaled. */
+  /** True if the segment was closed by `segment.ms`. It takes no more records, even while it is the last one. Not journaled. */
   rolled?: boolean
 }
 
@@ -52,7 +52,7 @@ export class LogState {
   readonly descriptor: Uint8Array
   hardState: StoredHardState = { term: 0, votedFor: undefined, suspect: false }
   logStart = asOffset(0)
-  /** What lies below is elsewhere. It may lie inside of the first segment, whose bytes below it count for nothing. */
+  /** Data below this offset is only in tiered storage. It may fall inside the first segment, whose earlier bytes are then ignored. */
   released = asOffset(0)
   endOffset = asOffset(0)
   epochs = new EpochTable()
@@ -85,12 +85,12 @@ export class LogState {
     return this.epochs.entries.at(-1)?.voters
   }
 
-  /** Where what readers may ask for begins on this disk. */
+  /** The first readable offset on this disk. */
   get localStart(): LocalStart {
     return asLocalStart(Math.max(this.#firstOffset, this.logStart, this.released))
   }
 
-  /** Nothing but `released` says where the log begins on this disk. */
+  /** True if the local start offset can be derived only from `released`. */
   get beginsInside(): boolean {
     return this.released > Math.max(this.#firstOffset, this.logStart)
   }
@@ -99,7 +99,7 @@ export class LogState {
     return this.segments[0]?.baseOffset ?? this.tail[0]?.base ?? this.endOffset
   }
 
-  /** The offset where the bytes in files end. */
+  /** The end offset of the data in segment files. */
   get fileEnd(): Offset {
     return this.segments.at(-1)?.endOffset ?? this.tail[0]?.base ?? this.endOffset
   }
@@ -110,7 +110,7 @@ export class LogState {
     if (last !== undefined) last.rolled = true
   }
 
-  /** `piece` comes with `append` and `copy`: the new one, or the same with its new place. */
+  /** Applies a record. `append` and `copy` records need `piece`: the new piece, or the existing one with its new location. */
   apply(record: Exclude<JournalRecord, { type: 'create' | 'drop' | 'tombstone' }>, piece?: Piece): void {
     switch (record.type) {
       case 'hard-state':
@@ -148,7 +148,7 @@ export class LogState {
     }
   }
 
-  /** The bytes of the file or the piece that stay when the log is cut inside of it; undefined when only a file can tell. */
+  /** The bytes that remain of the segment or piece in which a truncation to `offset` falls. Undefined if the file must be read to tell. */
   keptBytes(offset: Offset): number | undefined {
     if (offset >= this.endOffset) return 0
     if (offset < this.fileEnd) {
@@ -175,7 +175,7 @@ export class LogState {
     this.endOffset = piece.end
   }
 
-  /** At the end; in a log that was installed and is empty, with the batch inside of which it starts. */
+  /** An append must start at the log end. In an empty, installed log, its first batch may instead straddle the log start offset. */
   #mayBeginAt({ base, end }: Pick<BytesRecord, 'base' | 'end'>): boolean {
     if (base === this.endOffset) return true
     const isEmpty = this.segments.length === 0 && this.tail.length === 0
@@ -253,7 +253,7 @@ export class LogState {
     this.tailBytes -= piece.bytes
     if (piece.base >= offset) return
     assert(keptBytes > 0 && keptBytes < piece.bytes, 'a cut piece keeps whole batches')
-    // In place: the frame that is being filled may have yet to give the piece its position.
+    // Mutate the piece in place, because the frame being filled may still have to set its location.
     piece.end = offset
     piece.bytes = keptBytes
     this.tail.push(piece)
@@ -316,7 +316,7 @@ export class LogState {
   }
 }
 
-/** A copy of an epoch table: the accepted one runs ahead of the journaled one. */
+/** Copies an epoch table, so that the accepted table can run ahead of the journaled one. */
 export function copyEpochs(table: EpochTable): EpochTable {
   return new EpochTable(table.entries)
 }

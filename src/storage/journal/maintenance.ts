@@ -22,11 +22,11 @@ export class Maintenance {
   #room: Promise<void> | undefined
   #checkpointing: Promise<boolean> | undefined
   #retryTimer: Timer | undefined
-  /** A file is being added while others are being emptied. */
+  /** Set while a file is being added during the recycling of others. */
   #adding: Promise<void> | undefined
-  /** The largest frame that found no place. */
+  /** The size of the largest frame that did not fit. */
   #wantedBytes = 0
-  /** So much of the journal was filled when the last checkpoint was begun. */
+  /** The value of `slots.filledBytes` when the last checkpoint started. */
   #checkpointedBytes = 0
   #isRecycling = false
   #stopped = false
@@ -36,7 +36,7 @@ export class Maintenance {
     this.#deps = deps
   }
 
-  /** After each commit group. */
+  /** Called after each group commit. */
   committed(commits: readonly LogCommit[]): void {
     const { space, slots, rolls, writebacks } = this.#deps
     for (const { log, onlyExtendsTail } of commits) if (!onlyExtendsTail) rolls.changed(log)
@@ -46,7 +46,7 @@ export class Maintenance {
     writebacks.committed(commits)
   }
 
-  /** Makes room in the journal, for a frame of `bytes` at least; one attempt at a time, the next a while later. */
+  /** Frees journal space for a frame of at least `bytes`. Runs one attempt at a time, and retries after a delay. */
   ensureRoom(bytes: number): void {
     this.#wantedBytes = Math.max(this.#wantedBytes, bytes)
     if (bytes > 0 && this.#room !== undefined) this.#growReserve(bytes)
@@ -62,7 +62,7 @@ export class Maintenance {
       })
   }
 
-  /** As ensureRoom, awaited; true when data has room again. */
+  /** Runs `ensureRoom` and waits for it. Returns true if data fits again. */
   async tryRoom(): Promise<boolean> {
     this.#retryTimer?.cancel()
     this.#retryTimer = undefined
@@ -71,27 +71,27 @@ export class Maintenance {
     return !this.#lacksRoom()
   }
 
-  /** The present state, or a later one, is durable when it returns true; false when the disk has no room for it. */
+  /** Returns true once the current state or a later one is checkpointed, or false if the disk is full. */
   async checkpoint(): Promise<boolean> {
     while (this.#checkpointing !== undefined) await this.#checkpointing
     return this.#beginCheckpoint({ isNeeded: true })
   }
 
-  /** A start reads all that came after the last checkpoint, so each filled file gets one. Room for appends is made first. */
+  /** A checkpoint is due after each filled file, because startup replays everything since the last one. Freeing space goes first. */
   #isCheckpointDue(): boolean {
     const { slots, options } = this.#deps
     if (this.#stopped || this.#room !== undefined || this.#checkpointing !== undefined) return false
     return slots.filledBytes - this.#checkpointedBytes >= options.journalFileBytes
   }
 
-  /** On a full disk, spare files are given up only for one that `isNeeded`. */
+  /** On a full disk, spare files are deleted to make space for the checkpoint only if it `isNeeded`. */
   #beginCheckpoint({ isNeeded }: { readonly isNeeded: boolean }): Promise<boolean> {
     const writing = this.#writeCheckpoint(isNeeded)
     this.#checkpointing = writing.finally(() => (this.#checkpointing = undefined))
     return this.#checkpointing
   }
 
-  /** Those of the active segments, where all of the log is in its files; none is begun after `untilMs`. */
+  /** Seals the active segment's index of each log that is fully written back. Starts no further seal after `untilMs`. */
   async sealIndexes(untilMs: number): Promise<void> {
     const { files, clock, logs } = this.#deps
     for (const log of logs()) {
@@ -117,8 +117,8 @@ export class Maintenance {
   }
 
   /**
-   * Emptying journal files takes journal space itself (copies, extents). When it has used up the reserve, a file is added
-   * even beyond the bound: waiting for the emptying would be waiting for itself.
+   * Emptying journal files itself takes journal space, for copies and extents. Once that has used up the reserve, a file is added
+   * even beyond the size limit, because waiting for the recycling would deadlock.
    */
   #growReserve(bytes: number): void {
     const { slots, committer, onError } = this.#deps
@@ -132,7 +132,7 @@ export class Maintenance {
       .finally(() => (this.#adding = undefined))
   }
 
-  /** To empty files may take seconds where thousands of logs have tails in them. Within the bound, appends don't wait for that. */
+  /** Adds a file, within the size limit, so that appends need not wait for recycling, which can take seconds with thousands of logs. */
   #growMeanwhile(): void {
     const { slots, options, space, committer, onError } = this.#deps
     if (this.#adding !== undefined || this.#closed || space.full) return
@@ -151,13 +151,13 @@ export class Maintenance {
     })
   }
 
-  /** Data, or the frame that was last wanted, has no place. */
+  /** Whether there is no space for data, or for the frame that last failed to fit. */
   #lacksRoom(): boolean {
     const { slots } = this.#deps
     return slots.spares === 0 || !slots.fits(this.#wantedBytes, false)
   }
 
-  /** Or will soon have none. */
+  /** Whether the journal is out of space, or soon will be. */
   #wantsRoom(): boolean {
     return this.#deps.slots.spares < 2 || this.#lacksRoom()
   }
@@ -177,8 +177,8 @@ export class Maintenance {
     if (eager && this.#mayGrow() && (await this.#grow()) && !this.#wantsRoom()) return
     this.#isRecycling = true
     await this.#recycle().finally(() => (this.#isRecycling = false))
-    // Beyond the bound only for the reserve, for a frame larger than any file, and where the file that is being written is
-    // all there is: it is not recycled before the next is begun. What is too much goes once it is recycled.
+    // Exceed the size limit only for the reserve, for a frame larger than any file, or if the active file is the only one, since it
+    // can't be recycled until the next is started. The excess is deleted when it is recycled.
     const oversize = (): boolean => this.#wantedBytes + SLOT_HEAD_BYTES > options.journalFileBytes
     const must = (): boolean => this.#lacksRoom() && (slots.spares === 0 || oversize() || slots.live.length === 1)
     while (((this.#wantsRoom() && this.#mayGrow()) || must()) && !this.#closed) {
@@ -186,12 +186,12 @@ export class Maintenance {
     }
   }
 
-  /** For speed, not out of need: then only within the journal's bound, and never into the disk's reserve. */
+  /** Whether the journal may grow just for speed. That must stay within its size limit, and never use the disk's reserve. */
   #mayGrow(): boolean {
     return this.#deps.slots.canGrow && this.#deps.space.mayGrowJournal
   }
 
-  /** False when the disk has no room. */
+  /** Adds a journal file. Returns false if the disk is full. */
   async #grow(): Promise<boolean> {
     const { slots, space, options } = this.#deps
     const wantedBytes = this.#wantedBytes
@@ -218,7 +218,7 @@ export class Maintenance {
           holders.push(log)
         }
       }
-      // Only for these: under load some file is always being written.
+      // Wait only for these logs' writebacks, because under load some writeback is always running.
       const long: Log[] = []
       for (const log of holders) {
         if (log.state.tailBytes > options.copyForwardBytesMax) long.push(log)
@@ -230,7 +230,7 @@ export class Maintenance {
     await this.checkpoint()
   }
 
-  /** What is under way of the log's copies and extents is durable when it resolves. */
+  /** Resolves once the log's pending copies and extents are durable. */
   #moved(log: Log): Promise<void> {
     return new Promise((resolve) => {
       log.queue.whenMoved(resolve)
@@ -272,7 +272,7 @@ export interface MaintenanceDeps {
   readonly writebacks: Writebacks
   readonly space: Space
   readonly rolls: SegmentRolls
-  /** Made after this. */
+  /** A function, because the committer is created later. */
   readonly committer: () => Committer
   readonly logs: () => Iterable<Log>
   readonly onError: (error: unknown) => void

@@ -1,5 +1,5 @@
-// What the journal says of the whole node: the live logs by incarnation, and the tombstones of removed replicas. The records of
-// dead incarnations change nothing (law R10).
+// The journaled state of the whole node: the live logs by incarnation, and the tombstones of removed replicas. Records of dropped
+// incarnations have no effect (law R10).
 
 import { assert } from '../../base/assert.ts'
 import type { LogId } from '../../base/brand.ts'
@@ -10,12 +10,12 @@ import type { StoredHardState } from '../store.ts'
 
 export class NodeState {
   readonly logs = new Map<number, LogState>()
-  /** Law R7. Removing one is not journaled: the next checkpoint leaves it out. */
+  /** The hard state of removed replicas (law R7). Removing an entry is not journaled; the next checkpoint just omits it. */
   readonly tombstones = new Map<LogId, StoredHardState>()
-  /** Incarnations are never used twice, so a folder that belongs to no live one is a dropped log's. */
+  /** Incarnations are never reused, so a folder that matches no live incarnation belongs to a dropped log. */
   nextIncarnation = 1
 
-  /** Applies one record; `piece` comes with `append` and `copy`. */
+  /** Applies one record. `append` and `copy` records need `piece`. */
   apply(record: JournalRecord, piece?: Piece): void {
     if (record.type === 'create') {
       assert(!this.logs.has(record.incarnation), () => `incarnation ${record.incarnation} twice`)
@@ -33,13 +33,13 @@ export class NodeState {
     else log.apply(record, piece)
   }
 
-  /** A log is created. If it has a tombstone, the same frame carries that over into its hard state. */
+  /** Adds a newly created log and clears its tombstone, which the same frame carries over into its hard state. */
   add(log: LogState): void {
     this.logs.set(log.incarnation, log)
     this.tombstones.delete(log.id)
   }
 
-  /** The journal files that hold pieces which are nowhere else. */
+  /** The sequence numbers of the journal files that hold the only copy of some piece. */
   neededSequences(): Set<number> {
     const needed = new Set<number>()
     for (const log of this.logs.values()) {

@@ -1,15 +1,15 @@
-// What the committer must know of each kind of change: whether files follow it, how much of a frame it takes, whether it
-// still counts.
+// What the committer needs to know about each kind of operation: whether it changes segment files, how much of a frame it takes, and
+// whether it is still valid.
 
 import { RECORD_BYTES_MAX } from './journal-record.ts'
 import type { Log } from '../log/log.ts'
 import type { QueuedOp, ReplaceOp } from '../log/log-op.ts'
 import { epochsBytes, votersBytes } from './raft-fields.ts'
 
-/** Id and folder of a log, encoded. */
+/** An upper bound on the encoded size of a log's id and folder name. */
 const NAME_BYTES_MAX = 1024
 
-/** Which operations wait for whoever works on the log's files, and are followed by work on them. */
+/** The operations that change segment files once durable. They must wait while other work on the log's files is in progress. */
 export const FILES_FOLLOW: { readonly [K in QueuedOp['kind']]: boolean } = {
   create: false,
   append: false,
@@ -23,7 +23,7 @@ export const FILES_FOLLOW: { readonly [K in QueuedOp['kind']]: boolean } = {
   marker: false,
 }
 
-/** Whether the segments that a replacement was made from are still those of the log. */
+/** Whether the segments that a replacement was built from are unchanged. */
 export function isAsItWas(log: Log, op: ReplaceOp): boolean {
   const from = log.state.segments.findIndex((one) => one.baseOffset === op.replaced[0]?.baseOffset)
   return op.replaced.every((was, i) => {
@@ -37,7 +37,7 @@ export function isAsItWas(log: Log, op: ReplaceOp): boolean {
   })
 }
 
-/** What of the log goes into one frame with a truncation at its queue's front: bytes of records and of data. */
+/** The record and data bytes of the log's whole queue, which must share one frame with the truncation at its front. */
 export function compoundBytes(log: Log): [number, number] {
   let meta = 0
   let data = 0
@@ -50,8 +50,8 @@ export function compoundBytes(log: Log): [number, number] {
 }
 
 /**
- * What an operation takes at most in a frame: bytes of records and of data. `RECORD_BYTES_MAX` leaves room for the hard state or the
- * tombstone (38 bytes) that may go with a creation, an install or a drop.
+ * An upper bound on an operation's record and data bytes in a frame. `RECORD_BYTES_MAX` includes the hard state or tombstone (38
+ * bytes) that may accompany a creation, an install or a drop.
  */
 export function opBytes(log: Log, op: QueuedOp): [number, number] {
   switch (op.kind) {

@@ -24,7 +24,7 @@ export function encodeHardState(out: ByteWriter, state: StoredHardState): void {
   out.i64(floor.offset)
 }
 
-/** The first version of the formats has no flags, and ends with the vote. */
+/** Pass `withFlags: false` for the first format version, which ends after the vote. */
 export function decodeHardState(input: ByteReader, withFlags: boolean): StoredHardState {
   const term = input.i64()
   const vote = input.i64()
@@ -80,7 +80,7 @@ export function votersBytes(voters: VoterSet | undefined): number {
 
 export const hasVoters = (epochs: readonly EpochStart[]): boolean => epochs.some(({ voters }) => voters !== undefined)
 
-/** The voters of a start, unless it can inherit them from the start before it. */
+/** Returns the voters of an epoch start, or undefined if it can inherit them from the previous one. */
 function changedVoters(epochs: readonly EpochStart[], index: number): VoterSet | undefined {
   const { voters } = epochs[index]!
   return voters !== undefined && epochs[index - 1]?.voters?.equals(voters) === true ? undefined : voters

@@ -1,9 +1,9 @@
-// What remains of a removed replica (law R7): the hard state that it starts from if it is created on this directory again.
+// A replica tombstone (law R7) is the hard state that a removed replica starts from if it is created in this directory again.
 
 import { comparePositions, type Position } from '../../base/position.ts'
 import type { StoredHardState } from '../store.ts'
 
-/** The state that keeps the promises of both: the later term with its vote, and the higher floor. */
+/** Merges two tombstones so that the promises of both are kept: the later term with its vote, and the higher floor. */
 export function stricterTombstone(
   stored: StoredHardState | undefined,
   given: StoredHardState | undefined,

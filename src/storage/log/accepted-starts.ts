@@ -1,5 +1,5 @@
-// Where a log begins, as accepted: for readers, and on this disk. The first is the same on every replica in the end, the second is each
-// replica's own. Invariant: log start ≤ local start ≤ log end.
+// A log's accepted start offsets. The log start offset is what readers see, and is eventually the same on every replica. The local
+// start offset is where the data begins on this disk, and differs between replicas. Invariant: log start ≤ local start ≤ log end.
 
 import { asLocalStart, type LocalStart, type Offset } from '../../base/brand.ts'
 
@@ -20,18 +20,18 @@ export class AcceptedStarts {
     return this.#localStart
   }
 
-  /** Bytes that nobody may read count as gone, also while their segment has later ones. */
+  /** Advances the log start offset, and the local start with it, even if that falls inside a segment. */
   advance(logStart: Offset): void {
     this.#logStart = logStart
     if (logStart > this.#localStart) this.#localStart = asLocalStart(logStart)
   }
 
-  /** What lies below is elsewhere, for whoever asks. */
+  /** Advances the local start offset. Data below it stays readable from tiered storage. */
   release(to: Offset): void {
     if (to > this.#localStart) this.#localStart = asLocalStart(to)
   }
 
-  /** The log is empty from `begin` on, whatever lay on the disk. */
+  /** Resets both offsets for an install, after which the log is empty and ends at `begin`. */
   beginAnew(logStart: Offset, begin: Offset): void {
     this.#logStart = logStart
     this.#localStart = asLocalStart(begin)

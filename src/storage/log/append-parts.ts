@@ -1,8 +1,8 @@
-// How an append is taken apart: in pieces no larger than a segment.
+// Splits an append into pieces no larger than a segment.
 
 import type { BatchSummary } from '../../records/batch-header.ts'
 
-/** Parts of at most `bytesMax` each, or of one batch: a segment is never larger than it must be. */
+/** Splits batches into parts of at most `bytesMax`, or of a single batch, so that no segment is larger than necessary. */
 export function splitBatches(
   batches: Uint8Array,
   summary: readonly BatchSummary[],

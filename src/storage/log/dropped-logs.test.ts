@@ -1,4 +1,4 @@
-// Nothing stays of a log that was dropped: neither memory nor open files.
+// Tests that a dropped log leaks neither memory nor open files.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,7 +8,7 @@ import { Log } from './log.ts'
 import { SegmentIndex } from '../indexes/segment-index.ts'
 import { append, create, found, World } from '../testing/world.ts'
 
-test('the memory of a dropped log is given back', async () => {
+test('the memory of a dropped log is freed', async () => {
   const world = new World()
   const store = await world.open()
   for (let i = 0; i < 20; i++) {
@@ -27,7 +27,7 @@ test('the memory of a dropped log is given back', async () => {
 })
 
 for (const how of ['drop', 'log-start'] as const) {
-  test(`a reader that is overtaken by a ${how} leaves no removed file open`, async () => {
+  test(`a read that races with a ${how} leaves no deleted file open`, async () => {
     const world = new World()
     const options = { tailCacheBytes: 0, maxOpenFiles: 100 }
     const config = { segmentBytes: 3000, segmentMs: 1_000_000_000, indexIntervalBytes: 1 }
@@ -40,7 +40,7 @@ for (const how of ['drop', 'log-start'] as const) {
     const log = found(store)
     const { disk } = world
     const path = '/data/logs/a.1/00000000000000000000.log'
-    // The reader makes the index, and goes on to read what it wants.
+    // The reader first builds the index, and then reads the requested data.
     disk.holds = (call) => call.path === path && ['read', 'unlink'].includes(call.operation)
     const reading = Promise.resolve(log.read({ from: asOffset(0), below: asOffset(1), maxBytes: 1 }))
     reading.catch(() => {})

@@ -1,7 +1,7 @@
-// What of a log is durable: its end position and its hard state. Group commits advance both, and listeners are notified.
+// The durable state of a log: its end position and its hard state. Group commits advance both, and notify listeners.
 //
-// Invariant: the position is a prefix of the accepted log. While a truncation or an install is not durable, what was journaled before it
-// says nothing of the log as it is now, and the position stays where they left it.
+// Invariant: the durable position is a prefix of the accepted log. While a truncation or an install is pending, the position does not
+// advance, because records journaled before it no longer describe the current log.
 
 import { assert } from '../../base/assert.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
@@ -13,7 +13,7 @@ export class DurableState {
   readonly #listeners: ((durable: Position) => void)[] = []
   #position: Position
   #hardState: StoredHardState
-  /** Truncations and installs accepted and not durable. */
+  /** The number of truncations and installs that are accepted but not yet durable. */
   #pendingCuts = 0
   #isCommitting = false
   #lastCommitMs = 0
@@ -44,7 +44,7 @@ export class DurableState {
     this.#listeners.push(listener)
   }
 
-  /** A truncation or an install was accepted: nothing above `below` stays. */
+  /** Records an accepted truncation or install, and lowers the durable position to at most `below`. */
   cut(below: Position): void {
     this.#pendingCuts++
     if (comparePositions(this.#position, below) > 0) this.#position = below
@@ -55,7 +55,7 @@ export class DurableState {
     this.#isCommitting = true
   }
 
-  /** The frame is durable. Every truncation and install must be reported, in order. */
+  /** Called once the frame is durable. Every truncation and install must be reported, in order. */
   endCommit({ cuts, last, hardState }: LogCommit, nowMs: number): void {
     this.#isCommitting = false
     this.#lastCommitMs = nowMs

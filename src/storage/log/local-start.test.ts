@@ -1,4 +1,4 @@
-// A log whose first bytes went from this disk, while readers may still ask for them.
+// Tests a log whose local start offset is above its log start offset.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -11,7 +11,7 @@ import { append, create, found, position, World } from '../testing/world.ts'
 const LARGE = SMALL_STORE.directBytesMin + 500
 const UNCACHED = { tailCacheBytes: 1 }
 
-/** Six segments of one record each, in two epochs; the first three are gone, with a snapshot from before and one from after. */
+/** Creates six one-record segments in two epochs, and releases the first three, with one snapshot from before and one from after. */
 async function begunLater(world: World): Promise<{ store: Store; log: StoredLog }> {
   const store = await world.open(UNCACHED)
   const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: 100 })
@@ -38,7 +38,7 @@ const read = async (world: World, log: StoredLog, from: number) =>
 
 const fails = (code: string) => (error: unknown) => error instanceof StoreError && error.code === code
 
-test('it knows its epochs from the log start on, and has bytes from the local start on', async () => {
+test('a log keeps epochs from its log start offset, and data from its local start offset', async () => {
   const world = new World()
   const { log } = await begunLater(world)
   assert.deepEqual([log.logStart, log.localStart, log.end], [0, 3, position(2, 6)])
@@ -58,7 +58,7 @@ test('it knows its epochs from the log start on, and has bytes from the local st
   assert.deepEqual(held, [position(2, 4)], 'one from which the log can go on here')
 })
 
-test('it goes on, is compacted where it has bytes, and is never cut below them', async () => {
+test('a released log accepts appends and compaction, but no truncation below its local start', async () => {
   const world = new World()
   const { store, log } = await begunLater(world)
   append(log)
@@ -75,7 +75,7 @@ test('it goes on, is compacted where it has bytes, and is never cut below them',
   assert.equal((await read(world, again.log, 4)).next, 5)
 })
 
-test('the log start moves by itself, and takes the local start along once it has come there', async () => {
+test('the log start advances independently, and pulls the local start along once it passes it', async () => {
   const world = new World()
   const { store, log } = await begunLater(world)
   const starts = (): number[] => [log.logStart, log.localStart]
@@ -91,7 +91,7 @@ test('the log start moves by itself, and takes the local start along once it has
   assert.deepEqual([again.log.logStart, again.log.localStart], [5, 5])
 })
 
-test('where it begins anew it begins for readers and on this disk at once, also below what it had', async () => {
+test('an install sets both start offsets at once, even below their previous values', async () => {
   const world = new World()
   const { store, log } = await begunLater(world)
   log.install({ logStart: asOffset(1), epochs: log.epochs.entries.slice(0, 1) })

@@ -1,4 +1,4 @@
-// Law R1: what a truncation leaves must be a log.
+// Tests that a truncation must leave a valid log (law R1).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import { EpochTable } from '../../base/epoch-table.ts'
 import { checkCut } from './log-checks.ts'
 import { position } from '../testing/world.ts'
 
-/** Epoch 1 from 0 to 4, epoch 2 to 6, epoch 4 to 9. Its bytes begin at 2. */
+/** Epoch 1 covers offsets 0 to 4, epoch 2 up to 6, and epoch 4 up to 9. The local start offset is 2. */
 const log = {
   logStart: asOffset(0),
   localStart: asLocalStart(2),
@@ -21,7 +21,7 @@ const log = {
   ),
 }
 
-test('a truncation names a position that the log holds and has the bytes up to', () => {
+test('a truncation must target a position in the log, at or above the local start', () => {
   for (const [epoch, offset] of [
     [1, 2],
     [1, 4],

@@ -1,4 +1,4 @@
-// What must hold of a change before a log accepts it: a log that is none can't be mended later.
+// Assertions that a change must pass before a log accepts it, because an invalid log can't be repaired later.
 
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
@@ -26,14 +26,14 @@ export function checkContiguous(log: AcceptedLog, batches: Uint8Array, summary: 
   assert(bytes === batches.length, () => `summary of ${bytes} bytes for ${batches.length}`)
 }
 
-/** The log end; but after an install the first batch may be the one inside of which the log starts. */
+/** The offset at which an append must start: the log end, except that the first batch after an install may straddle the log start. */
 function startOf({ end: { offset: end }, logStart }: AcceptedLog, first: BatchSummary): Offset {
   const { baseOffset, lastOffset } = first
   const straddles = end === logStart && baseOffset < end && lastOffset >= end
   return straddles ? baseOffset : end
 }
 
-/** What stays must be a log: the epoch's own start at or below the offset, the next one's not below it. */
+/** Asserts that a truncation leaves a valid log: the offset must lie between the start of its epoch and the start of the next. */
 export function checkCut({ end, logStart, localStart, epochs }: AcceptedLog, to: Position): void {
   assert(to.offset >= localStart, () => `truncation to ${to.offset} below the local start`)
   assert(to.offset <= end.offset, () => `truncation to ${to.offset} above the end`)
@@ -51,6 +51,6 @@ export function checkInstall({ logStart, begin = logStart, epochs }: StoredInsta
   const last = epochs.at(-1)
   assert((last?.start ?? 0) <= begin, () => `epoch ${last?.epoch} starts above ${begin}`)
   const first = epochs[0]?.start ?? Infinity
-  // Readers may ask elsewhere for what lies between, and then for its epochs.
+  // Readers may fetch offsets below `begin` from tiered storage, and need their epochs.
   assert(begin === logStart || first <= logStart, () => `no epoch at the log start ${logStart}`)
 }

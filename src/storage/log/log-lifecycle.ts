@@ -46,7 +46,7 @@ export class LogLifecycle {
     this.#onDropJournaled?.()
   }
 
-  /** The one listener is the next incarnation of the id, whose creation waits for this drop. */
+  /** Sets the only listener, which is the log's next incarnation, whose creation waits for this drop. */
   onDropJournaled(listener: () => void): void {
     this.#onDropJournaled = listener
   }
@@ -55,12 +55,12 @@ export class LogLifecycle {
     this.#closedReason = reason
   }
 
-  /** For new calls. Throws StoreError `closed`. */
+  /** Throws StoreError `closed` if the log is dropped or its store is closed. Use it for new calls. */
   checkOpen(): void {
     if (this.#closedReason !== undefined) throw new StoreError('closed', this.#closedReason)
   }
 
-  /** For work in progress, which may finish while the store closes. Throws StoreError `closed`. */
+  /** Throws StoreError `closed` only if the log is dropped. Use it for work in progress, which may finish while the store closes. */
   checkNotDropped(): void {
     if (this.isDropped) throw new StoreError('closed', `log ${this.#id} was dropped`)
   }

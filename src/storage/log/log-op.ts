@@ -1,4 +1,4 @@
-// Changes of a log that were accepted and wait for their place in the journal, in order.
+// The operations that a log has accepted and queued for the journal.
 
 import type { Offset } from '../../base/brand.ts'
 import type { EpochStart } from '../../base/epoch-table.ts'
@@ -7,18 +7,18 @@ import type { SegmentState } from '../journal/log-state.ts'
 import type { Piece } from '../cache/piece.ts'
 import type { StoredHardState, StoredInstall } from '../store.ts'
 
-/** What the log's durable position becomes once the change is durable, unless a truncation is pending then. */
+/** The log's durable position once this operation is durable, unless a truncation is pending by then. */
 export interface Mark {
   readonly after: Position
-  /** A truncation or an install: reported by itself, before anything later. */
+  /** True for a truncation or an install, which is reported separately, before any later change. */
   readonly cut: boolean
 }
 
 export interface CreateOp {
   readonly kind: 'create'
-  /** The drop of the id's last incarnation must be journaled first: there is never more than one. */
+  /** Whether the drop of this id's previous incarnation is journaled. The creation waits for that, so that only one incarnation exists. */
   readonly isFree: () => boolean
-  /** The log starts from a tombstone, so its hard state goes into the same frame. */
+  /** True if the log starts from a tombstone, whose hard state must go into the same frame. */
   readonly hasTombstone: boolean
 }
 
@@ -37,7 +37,7 @@ export interface EpochStartOp extends Mark {
 export interface TruncateOp extends Mark {
   readonly kind: 'truncate'
   readonly to: Position
-  /** Of the segment file, once it was looked up. */
+  /** How many bytes of the segment file remain. Undefined until it has been looked up. */
   keptBytes: number | undefined
 }
 
@@ -47,22 +47,22 @@ export interface InstallOp extends Mark {
 }
 
 export interface StartOp extends Mark {
-  /** For readers, or for this disk alone. */
+  /** `log-start` advances the log start offset, and `release` only the local start offset. */
   readonly kind: 'log-start' | 'release'
   readonly offset: Offset
 }
 
-/** Segments get another file, written and synced already. Does nothing if they are no longer what it was written from. */
+/** Replaces segments with a file that is already written and fsynced. Has no effect if the segments have changed in the meantime. */
 export interface ReplaceOp {
   readonly kind: 'replace'
-  /** As they were, in order. */
+  /** The segments as they were when the rewrite began, in order. */
   readonly replaced: readonly SegmentState[]
   readonly revision: number
   readonly bytes: number
   readonly crc: number
   readonly maxTimestampMs: number
   readonly tombstonesRemovedBelow: Offset
-  /** Told once the file is in its place, or at once where it does not count. */
+  /** Called with true once the new file is in place, or immediately with false if the replacement is rejected. */
   readonly done: (counts: boolean) => void
 }
 
@@ -74,7 +74,7 @@ export interface DropOp {
   tombstone: StoredHardState | undefined
 }
 
-/** Says when everything before it is durable. */
+/** A barrier that calls `reached` once all earlier operations are durable. */
 export interface MarkerOp {
   readonly kind: 'marker'
   readonly reached: () => void

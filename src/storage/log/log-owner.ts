@@ -1,4 +1,4 @@
-// The store, as each of its logs sees it.
+// The interface through which a log calls its store.
 
 import type { Offset } from '../../base/brand.ts'
 import type { BatchSummary } from '../../records/batch-header.ts'
@@ -6,16 +6,15 @@ import type { Log } from './log.ts'
 import type { AppendOrigin } from '../directory/space.ts'
 import type { LogPriority, SegmentRange, SegmentRewriter } from '../store.ts'
 
-/** What a log needs of its store. */
 export interface LogOwner {
-  /** The log has something for the journal. */
+  /** Signals that the log has changes to journal. */
   wake(log: Log): void
-  /** Throws StoreError `storage-full` when `bytes` more can't be promised a place. */
+  /** Throws StoreError `storage-full` if there is no space for `bytes` more. */
   admit(bytes: number, priority: LogPriority, origin: AppendOrigin): void
   queued(bytes: number): void
   segmentMsChanged(log: Log): void
   roll(log: Log): void
-  /** Of the formats that may be written. */
+  /** The directory's feature level, which determines the formats that may be written. */
   level(): number
   repair(log: Log, batches: Uint8Array, summary: readonly BatchSummary[]): Promise<Offset>
   rewrite(log: Log, range: SegmentRange): Promise<SegmentRewriter | undefined>

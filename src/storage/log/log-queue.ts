@@ -1,7 +1,7 @@
-// What one log has for the journal: its accepted changes in order, its hard state, and a request to copy its tail forward.
+// One log's pending input for the journal: its accepted changes in order, its hard state, and any request to copy its tail forward.
 //
-// The changes are a linked list, because the queue of a busy log runs empty after almost every append, and an array would then allocate
-// a new backing store each time.
+// The changes are a linked list, because the queue of a busy log runs empty after almost every append, and an array would then
+// allocate a new backing store each time.
 
 import type { AppendOp, QueuedOp } from './log-op.ts'
 import type { StoredHardState } from '../store.ts'
@@ -46,7 +46,7 @@ export class LogQueue {
     return all
   }
 
-  /** Whether the appends at the front of the queue have at least so many bytes together. */
+  /** Whether the appends at the front of the queue total at least `bytesMin`. */
   startsWithAppends(bytesMin: number): boolean {
     let bytes = 0
     for (let link = this.#first; link?.op.kind === 'append'; link = link.next) {
@@ -71,7 +71,7 @@ export class LogQueue {
     for (const op of [...appends, ...this.takeAll()]) this.push(op)
   }
 
-  /** A drop that is still queued will leave no tombstone. */
+  /** Removes the tombstone from any drop that is still queued. */
   cancelTombstone(): void {
     for (const op of this) if (op.kind === 'drop') op.tombstone = undefined
   }
@@ -105,7 +105,7 @@ export class LogQueue {
     this.#onMoved = [...(this.#onMoved ?? []), callback]
   }
 
-  /** The copies and extents are in a frame. Returns the callbacks of `whenMoved`. */
+  /** Called once the copies and extents are in a frame. Returns the `whenMoved` callbacks. */
   finishMove(): readonly (() => void)[] | undefined {
     const callbacks = this.#onMoved
     this.#copyUpTo = 0
@@ -113,7 +113,7 @@ export class LogQueue {
     return callbacks
   }
 
-  /** False if the log is on the committer's list already. */
+  /** Marks the log as scheduled. Returns false if it is already on the committer's list. */
   schedule(): boolean {
     if (this.#isScheduled) return false
     this.#isScheduled = true

@@ -1,4 +1,4 @@
-// Reads of a log that changes meanwhile, and what readers cost that go on where they were.
+// Tests reads that race with changes to the log, and the cost of sequential reads.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -20,7 +20,7 @@ function appendAt(log: StoredLog, timestampMs: number): Uint8Array {
   return batch
 }
 
-/** Three batches in a segment, of which the last two are replaced while `read` waits for the disk. */
+/** Creates a segment of three batches, and replaces the last two while `read` waits for the disk. */
 async function replacedMeanwhile<T>(
   read: (log: StoredLog) => Promise<T>,
 ): Promise<{ readonly answer: T; readonly replacement: Uint8Array }> {
@@ -42,7 +42,7 @@ async function replacedMeanwhile<T>(
   return { answer: await world.do(reading), replacement }
 }
 
-test('a read that a truncation overtakes answers from what the log is then', async () => {
+test('a read that races with a truncation returns data from the truncated log', async () => {
   const { answer, replacement } = await replacedMeanwhile(async (log) =>
     log.read({ from: asOffset(1), below: asOffset(2), maxBytes: 1 }),
   )
@@ -51,7 +51,7 @@ test('a read that a truncation overtakes answers from what the log is then', asy
   assert.equal(found, undefined)
 })
 
-test('a search by time goes on where all that a segment has for it lies below the log start', async () => {
+test('a timestamp lookup moves on if all matches in a segment are below the log start', async () => {
   const world = new World()
   const store = await world.open(NO_CACHE)
   const log = create(store, 'a', { ...LARGE_LOG, segmentBytes: 8000 })
@@ -63,7 +63,7 @@ test('a search by time goes on where all that a segment has for it lies below th
   assert.equal(await world.do(log.seekTimestamp(1500, log.end.offset)), 2)
 })
 
-test('a search by time does not go on in segments that a truncation has removed meanwhile', async () => {
+test('a timestamp lookup does not continue in segments that a truncation has removed', async () => {
   const world = new World()
   const store = await world.open(NO_CACHE)
   const log = create(store, 'a', { ...LARGE_LOG, segmentBytes: 8000 })
@@ -77,7 +77,7 @@ test('a search by time does not go on in segments that a truncation has removed 
   world.disk.holds = () => false
   log.truncate(position(1, 1))
   log.startEpoch(asLeaderEpoch(2))
-  // Others come in their place, larger ones, so that no batch begins where one began.
+  // Replace them with larger batches, so that no batch starts at an old batch's position.
   for (let i = 0; i < 3; i++) append(log, 5000, 1000)
   await world.do(store.flush())
   await world.pass(1000)
@@ -86,13 +86,13 @@ test('a search by time does not go on in segments that a truncation has removed 
   assert.equal(log.damage, undefined)
 })
 
-test('damage that is cut away while it is looked for is none', async () => {
+test('corruption that is truncated during the scan for it is not reported', async () => {
   const searches: readonly ((log: StoredLog) => Promise<unknown>)[] = [
     async (log) => log.read({ from: asOffset(2), below: asOffset(3), maxBytes: 1 }),
     (log) => log.seekTimestamp(1500, asOffset(3)),
   ]
   for (const [search, replaced] of searches.flatMap((one) => [[one, false] as const, [one, true] as const])) {
-    // Whichever of its reads the truncation overtakes.
+    // Let the truncation overtake each of the scan's reads in turn.
     for (let step = 0, overtaken = true; overtaken; step++) {
       const world = new World()
       const store = await world.open(NO_CACHE)
@@ -119,7 +119,7 @@ test('damage that is cut away while it is looked for is none', async () => {
       }
       log.truncate(position(1, 2))
       if (replaced) {
-        // Larger, so that the file has all the bytes again that were to be looked through.
+        // Append more, so that the file again covers the whole range being scanned.
         log.startEpoch(asLeaderEpoch(2))
         append(log, 5000)
         const isHeld = world.disk.holds
@@ -137,7 +137,7 @@ test('damage that is cut away while it is looked for is none', async () => {
   }
 })
 
-test('readers that go on where they were find their place at once, after a truncation too', async () => {
+test('sequential readers resume without a scan, even after a truncation', async () => {
   const world = new World()
   const store = await world.open(NO_CACHE)
   const log = create(store, 'a', LARGE_LOG)
@@ -163,7 +163,7 @@ test('readers that go on where they were find their place at once, after a trunc
     for (let from = 1; from < 5; from++) reads.push(await readsOf(from), await readsOf(from - 1))
     return reads
   }
-  // One for the header, one for the batch; the second reader begins at the start, where nothing is to be skipped.
+  // One disk read for the header and one for the batch. The second reader starts at the beginning, where there is nothing to skip.
   assert.deepEqual(await readOn(), [2, 2, 2, 2, 2, 2, 2, 2])
   log.truncate(position(1, 1))
   log.startEpoch(asLeaderEpoch(2))

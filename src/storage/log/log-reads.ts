@@ -1,4 +1,4 @@
-// Reads of one log: from memory at once, otherwise from a segment file; timestamps; the list of segments as accepted.
+// The read path of a log: reads from memory (synchronously) or from segment files, timestamp lookups, and the list of accepted segments.
 
 import { partitionPoint } from '../../base/binary-search.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
@@ -19,7 +19,7 @@ const HINTS_MAX = 4096
 export class LogReads {
   readonly #reader: SegmentReader
   readonly #next: NextReads
-  /** Where sequential readers continue, newest last. Forgotten with every truncation. */
+  /** The file positions at which sequential readers will continue, newest last. Every truncation invalidates them. */
   readonly #hints = new Map<Log, { readonly truncations: number; readonly hints: ReadHint[] }>()
 
   constructor(reader: SegmentReader, next: NextReads) {
@@ -56,7 +56,7 @@ export class LogReads {
     for (;;) {
       const { truncations } = log
       const memoryFrom = log.memoryStart
-      // Before anything is waited for: what leaves memory meanwhile is looked for in no file.
+      // Search memory before any `await`, because batches evicted meanwhile would not be searched in the files either.
       const inMemory = log.tail.seekTimestamp(timestampMs, asOffset(log.localStart))
       let found: Offset | undefined
       for (const segment of log.state.segments.slice()) {
@@ -78,7 +78,7 @@ export class LogReads {
     }
   }
 
-  /** Undefined also where the log was cut or dropped, or its local start moved, meanwhile: then it says nothing. */
+  /** Also returns undefined if a truncation, a drop or a local start change invalidated the search. */
   async #seekIn(
     log: Log,
     segment: SegmentState,
@@ -90,7 +90,7 @@ export class LogReads {
     const changed = (): boolean =>
       log.truncations !== truncations || log.lifecycle.isDropped || segment.endOffset <= log.localStart
     const known = log.damages.ofSegment(segment.baseOffset)
-    // What lies below the local start is healed by nobody, and in nobody's way.
+    // Ignore damage below the local start offset, which is never repaired and blocks no reader.
     if (known !== undefined && known.to > log.localStart) throw damaged(log, known)
     try {
       return await this.#reader.seekTimestamp(
@@ -115,7 +115,7 @@ export class LogReads {
     }
   }
 
-  /** The sum over `segments`, which would visit every batch of the tail for its timestamp. */
+  /** The log's total size. It equals the sum over `segments`, but avoids scanning the tail's batches for timestamps. */
   bytes(log: Log): number {
     const inFiles = segmentsInFiles(log)
     const last = inFiles.at(-1)
@@ -169,21 +169,21 @@ export class LogReads {
         throw new StoreError('corrupt', `offset ${request.from} of ${log.id} is in no segment`)
       }
       const wanted = { from: request.from, below: asOffset(below), maxBytes: request.maxBytes }
-      // Its file is about to be another one.
+      // Wait if the segment's file is being replaced.
       const swap = log.files.swapOf(segment.baseOffset)
       if (swap !== undefined) await swap
       else {
         const result = await this.#tryRead(log, segment, wanted)
         if (result !== undefined) return result
       }
-      // The log was cut or its start moved meanwhile: what was asked may be answered otherwise now.
+      // The log was truncated or its start moved meanwhile, so start the read over.
       const again = this.read(log, request)
       if (!(again instanceof Promise)) return again
       return again
     }
   }
 
-  /** `above`: what is bad of the segment, none of it the log's any more. */
+  /** Returns undefined if the read must be retried. `above` is damage in a part of the segment that is about to be truncated. */
   async #tryRead(
     log: Log,
     segment: SegmentState,
@@ -212,26 +212,26 @@ export class LogReads {
       if (found !== undefined && found.from >= log.cleanBelow && above === undefined) {
         return this.#tryRead(log, segment, request, found)
       }
-      // Where nothing new was found, whatever it is, reading again would not help.
+      // If no new damage was found, a retry would not help.
       if (log.damages.ofSegment(segment.baseOffset) === damage) throw corrupt(log, segment, error)
       return undefined
     }
   }
 
-  /** The reader has asked for `asked`, and got `last`. */
+  /** Starts reading ahead for a reader whose request `asked` returned `last`. */
   #readAhead(log: Log, segment: SegmentState, asked: ReadRequest, last: FileRead): void {
     const request = { ...asked, from: last.read.next }
     if (request.from >= request.below || request.from >= segment.endOffset) return
     this.#next.begin(last.hint, {
       request,
-      // A batch comes whole, however little was asked for.
+      // A batch is always read whole, even if it exceeds `maxBytes`.
       bytes: Math.max(request.maxBytes, last.read.bytes),
       read: () => this.#reader.readAt(indexed(log, segment), request, last.hint),
       isStale: changedSince(log, segment, request.from),
     })
   }
 
-  /** Looks through the whole segment; what it finds of the log is noted, and told to whoever listens. */
+  /** Scans the whole segment for damage. Damage within the log is recorded and reported to listeners. */
   async #findDamage(log: Log, segment: SegmentState): Promise<SegmentDamage | undefined> {
     const { truncations } = log
     const { baseOffset, endOffset, bytes } = segment
@@ -240,13 +240,13 @@ export class LogReads {
       base: baseOffset,
       end: endOffset,
       bytes,
-      // Below the local start a filler may stand for more than its epoch.
+      // Skip the epoch check below the local start offset, where a filler may span several epochs.
       epochAt: (offset) => {
         return offset < log.localStart || offset >= log.cleanBelow ? undefined : log.epochs.epochAt(offset)
       },
     })
     if (found === undefined || log.truncations !== truncations || log.lifecycle.isDropped) return undefined
-    // Part of what was looked through is not there any more, and others may be in its place.
+    // Part of the scanned range was truncated and may hold new batches, so the result is void.
     if (isCut()) return undefined
     log.damages.report(found, log.cleanBelow)
     return found
@@ -284,24 +284,21 @@ export function indexed(log: Log, segment: Pick<SegmentState, 'baseOffset' | 'by
   }
 }
 
-/** Tells whether what is read of the segment from `from` on, beginning now, may no longer be the log's. */
+/** Returns a test of whether a read of the segment that starts now, at `from`, has become stale. */
 function changedSince(log: Log, segment: SegmentState, from: Offset): () => boolean {
   const { truncations } = log
   const isCut = cutSince(log, segment)
   return () => log.truncations !== truncations || isCut() || log.lifecycle.isDropped || from < log.localStart
 }
 
-/** Tells whether a truncation that was accepted before the call has reached the segment's file since. */
+/** Returns a test of whether an already accepted truncation has been applied to the segment since this call. */
 function cutSince(log: Log, segment: SegmentState): () => boolean {
   const { bytes, endOffset } = segment
   const clean = log.cleanBelow
   return () => segment.bytes < bytes || (endOffset > clean && log.cleanBelow !== clean)
 }
 
-/**
- * A filler may stand for offsets of several batches that were once there, and a follower may end at the border of two of
- * them: it gets one from there on.
- */
+/** Trims a leading filler batch to start at `from`. A filler may cover several former batches, and a follower's log may end between two. */
 function fillerFrom(from: Offset, read: StoredBytes): StoredBytes {
   const first = read.chunks[0]
   if (first === undefined || baseOffsetAt(first, 0) >= from || !isFillerAt(first, 0)) return read
@@ -321,8 +318,8 @@ function corrupt(log: Log, segment: SegmentState, error: unknown): StoreError {
 }
 
 /**
- * The leader epoch lies outside a batch's CRC; the epoch table says what it must be (law R1), but not below the local start, where
- * a filler may begin that stands for more than its epoch.
+ * Checks each batch's leader epoch against the epoch table (law R1), because the CRC does not cover it. Uses the batch's last offset,
+ * because a filler that starts below the local start offset may span several epochs.
  */
 function checkEpochs(log: Log, read: StoredBytes): void {
   for (const chunk of read.chunks) {

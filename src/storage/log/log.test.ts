@@ -1,4 +1,4 @@
-// Positions of one log (law R1): what a truncation makes of the durable position, and which truncations are no truncations.
+// Tests log positions (law R1): how a truncation affects the durable position, and which truncations are invalid.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -28,7 +28,7 @@ const STARTS = [
 test('until a truncation is durable, the durable position is the last one before it', async () => {
   for (const [to, below] of [
     [position(3, 5), position(3, 4)],
-    // At the start of an epoch the last one before it is the end of the epoch before.
+    // At the start of an epoch, the preceding position is the end of the previous epoch.
     [position(3, 4), position(1, 4)],
     [position(5, 6), position(3, 6)],
     [position(1, 0), position(-1, 0)],
@@ -42,7 +42,7 @@ test('until a truncation is durable, the durable position is the last one before
   }
 })
 
-test('a truncation above the durable position leaves that where it is', async () => {
+test('a truncation above the durable position leaves it unchanged', async () => {
   const world = new World()
   const { store, log } = await logOfThreeEpochs(world)
   for (let i = 0; i < 3; i++) append(log)
@@ -52,7 +52,7 @@ test('a truncation above the durable position leaves that where it is', async ()
   assert.deepEqual(log.durable, position(5, 9))
 })
 
-test('a truncation to where its epoch does not reach is a mistake of the caller', async () => {
+test('a truncation to an offset outside its epoch is a programming error', async () => {
   for (const to of [position(1, 5), position(3, 7), position(5, 8), position(3, 3), position(5, 5), position(0, 1)]) {
     const world = new World()
     const { log } = await logOfThreeEpochs(world)
@@ -65,7 +65,7 @@ test('a truncation to where its epoch does not reach is a mistake of the caller'
   }
 })
 
-test('what replaced truncated batches is read, from memory too', async () => {
+test('reads return the batches that replaced truncated ones, also from memory', async () => {
   const world = new World()
   const store = await world.open()
   const log = create(store)
@@ -79,7 +79,7 @@ test('what replaced truncated batches is read, from memory too', async () => {
   assert.deepEqual(await world.read(log), Buffer.concat([kept, replaced]))
 })
 
-test('a truncation to the border of two segments needs no look into either', async () => {
+test('a truncation at a segment boundary reads neither segment', async () => {
   const world = new World()
   const store = await world.open()
   const log = create(store, 'a', { segmentBytes: 4000, segmentMs: 1_000_000, indexIntervalBytes: 512 })
@@ -104,7 +104,7 @@ test('nothing is written over truncated bytes of a file before the truncation is
   const sent = [append(log, 3000), append(log, 3000)]
   await world.do(store.flush())
   await world.pass(100)
-  // Has all idle tails written back a while later, that of the first log too.
+  // This triggers a later writeback of all idle tails, including the first log's.
   append(create(store, 'other'))
   await world.do(store.flush())
   const file = '/data/logs/a.1/00000000000000000000.log'
@@ -124,7 +124,7 @@ test('nothing is written over truncated bytes of a file before the truncation is
   assert.deepEqual(await world.read(log), Buffer.concat(sent))
 })
 
-test('a large append waits for the log start before it: nothing touches files before that is durable', async () => {
+test('a large append does not touch files until the log start change before it is durable', async () => {
   const world = new World()
   const store = await world.open()
   const log = create(store, 'a', { segmentBytes: 4000, segmentMs: 1_000_000, indexIntervalBytes: 512 })
@@ -143,7 +143,7 @@ test('a large append waits for the log start before it: nothing touches files be
   assert.deepEqual(log.durable, position(1, 4))
 })
 
-test('listeners hear of a vote alone, and once of a vote and a truncation that share a frame', async () => {
+test('listeners are notified of a vote, and only once of a vote and a truncation in one frame', async () => {
   const world = new World()
   const { store, log } = await logOfThreeEpochs(world)
   const heard: number[][] = []

@@ -1,5 +1,5 @@
-// One log as its users see it: the accepted state, which moves at once, and the queue of changes that the committer takes
-// into the journal. The journaled state is beside it (`state`, see log-state.ts) and lags behind; `durableState` lags further.
+// One log as its users see it: the accepted state, which changes immediately, and the queue of changes that the committer writes to
+// the journal. The journaled state (`state`, see log-state.ts) lags behind it, and `durableState` lags further.
 //
 // Invariant: accepted state = journaled state + direct writes (`files`) + `queue`, applied in order.
 
@@ -158,7 +158,7 @@ export class Log implements StoredLog {
   saveHardState(state: StoredHardState): void {
     this.lifecycle.checkOpen()
     const { term, votedFor, suspect } = state
-    // Voters cannot change below that level, so the floor protects nothing there.
+    // Drop the floor below `Level.MEMBERSHIP`, where voters can't change and it protects nothing.
     this.#hardState = this.#host.level() >= Level.MEMBERSHIP ? state : { term, votedFor, suspect }
     this.queue.putHardState(this.#hardState)
     this.#host.wake(this)
@@ -270,7 +270,7 @@ export class Log implements StoredLog {
     return this.#host.rewrite(this, range)
   }
 
-  /** Resolves to whether it came to count, once its file is in its place. */
+  /** Resolves to true once the new file is in place, or to false if the replacement was rejected. */
   replaceSegments(replacement: Replacement): Promise<boolean> {
     if (this.lifecycle.isClosed) return Promise.resolve(false)
     return new Promise((done) => this.#push({ kind: 'replace', ...replacement, done }))
@@ -298,7 +298,7 @@ export class Log implements StoredLog {
     this.#host.roll(this)
   }
 
-  /** Grows with every truncation, install and swap of a file. A read that overlapped one starts over. */
+  /** Increases with every truncation, install and file swap. A read that overlapped one starts over. */
   get truncations(): number {
     return this.#truncations
   }
@@ -307,7 +307,7 @@ export class Log implements StoredLog {
     this.#truncations++
   }
 
-  /** `predecessor`: the id's last incarnation, if its drop is not durable yet. */
+  /** `predecessor` is the previous incarnation of this id, if its drop is not durable yet. */
   enqueueCreate(predecessor: Log | undefined, tombstone: StoredHardState | undefined): void {
     predecessor?.lifecycle.onDropJournaled(() => this.#host.wake(this))
     const isFree = (): boolean => predecessor === undefined || predecessor.lifecycle.isDropJournaled
@@ -344,7 +344,7 @@ export class Log implements StoredLog {
     return isQueued || this.durableState.isCommitting || files.isDirect || files.written !== undefined
   }
 
-  /** Below this offset, what the files hold is also in the accepted log. */
+  /** The offset below which the segment files agree with the accepted log, given the queued truncations and installs. */
   get cleanBelow(): Offset {
     let below = this.state.fileEnd
     for (const op of this.queue) {
@@ -359,7 +359,7 @@ export class Log implements StoredLog {
     this.#host.wake(this)
   }
 
-  /** A build that does not know that a log may begin above its log start must not meet one. */
+  /** Asserts the feature level for tiered storage, because older builds can't handle a local start above the log start offset. */
   #checkReleases(): void {
     assert(this.#host.level() >= Level.TIERS, () => `${this.id} begins above its log start`)
   }

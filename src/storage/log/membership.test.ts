@@ -1,5 +1,5 @@
-// What changes of voters keep on disk (law R7): configurations, floors and tombstones. The bytes in this file are fixtures of feature
-// level 12, and never change. The fuzz in `verify/storage` checks the same state under crashes.
+// Tests the on-disk state of membership changes (law R7): configurations, floors and tombstones. The bytes in this file are fixtures
+// of feature level 12, and must never change. The fuzzer in `verify/storage` checks the same state under crashes.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -57,7 +57,7 @@ const CHECKPOINT_BYTES = Buffer.from(
   'hex',
 )
 
-test('journal records with voters, floors and tombstones keep their bytes', () => {
+test('the encoding of journal records with voters, floors and tombstones is unchanged', () => {
   const input = new ByteReader(RECORD_BYTES)
   assert.deepEqual(
     RECORDS.map(() => decodeRecord(input)),
@@ -68,7 +68,7 @@ test('journal records with voters, floors and tombstones keep their bytes', () =
   assert.deepEqual(out.view(), RECORD_BYTES)
 })
 
-test('a checkpoint of version 4 keeps its bytes', () => {
+test('the encoding of a version 4 checkpoint is unchanged', () => {
   assert.deepEqual([...dumpCheckpoint(CHECKPOINT_BYTES)].slice(1), [
     'log a  folder a.1  term 7  vote 3  floor 6@0  SUSPECT  descriptor of 0 bytes  offsets 5..5',
     '  epochs 1@0 2@5 (voters 1 -> 2,1) 3@5 (voters 1 -> 2,1) 4@5 (voters 2,1)',
@@ -87,7 +87,7 @@ async function checkpointVersion(world: World): Promise<number | undefined> {
   return (await world.do(readWholeFile(world.env.disk, `${DIRECTORY}/checkpoint`)))[5]
 }
 
-test('below the feature level nothing of it is written', async () => {
+test('no membership state is written below its feature level', async () => {
   const world = new World()
   const store = await world.open()
   const log = create(store)
@@ -100,7 +100,7 @@ test('below the feature level nothing of it is written', async () => {
   assert.deepEqual(found(await world.open()).hardState, { term: 7, votedFor: 3, suspect: false })
 })
 
-test('a level may be raised by several callers at once, and never falls', async () => {
+test('the feature level may be raised concurrently, and never decreases', async () => {
   const world = new World()
   const store = await world.open()
   await world.do(Promise.all([Level.MEMBERSHIP, Level.TIERS, Level.MEMBERSHIP].map((level) => store.raiseLevel(level))))
@@ -138,7 +138,7 @@ test('a removed tombstone is gone, whether its drop was journaled or not', async
   }
 })
 
-test('when the checkpoint is damaged, the journal still tells the latest voters', async () => {
+test('the latest voters are recovered from the journal if the checkpoint is damaged', async () => {
   const world = new World()
   const store = await opened(world)
   const log = create(store)

@@ -1,10 +1,10 @@
-// What `durable` is while a truncation is not: a place before what it cuts to, which the log holds in any case (law R1).
+// Computes the durable position while a truncation is pending: one before the truncation point, which survives either way (law R1).
 
 import { asOffset } from '../../base/brand.ts'
 import { NO_EPOCH, type EpochTable } from '../../base/epoch-table.ts'
 import type { Position } from '../../base/position.ts'
 
-/** The last position of a log before `position`, or that itself where nothing is before it. */
+/** Returns the last log position before `position`, or `position` itself if there is none. */
 export function positionBelow(epochs: EpochTable, position: Position): Position {
   const { epoch, offset } = position
   const started = epochs.entries.find((entry) => entry.epoch === epoch)

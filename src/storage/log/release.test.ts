@@ -1,5 +1,5 @@
-// A replica lets go of bytes that another place has for readers (law R10): durable before a file goes, whatever else is under way,
-// and whenever the power fails.
+// Tests releasing local data that tiered storage holds (law R10). The release must be durable before any file is deleted, despite
+// concurrent changes and power cuts.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -16,7 +16,7 @@ const LARGE = SMALL_STORE.directBytesMin + 500
 const UNCACHED = { tailCacheBytes: 1 }
 const logFile = (base: number): string => `/data/logs/a.1/${String(base).padStart(20, '0')}.log`
 
-/** Six batches in segments of one, or so large, and one that is in the journal only. */
+/** Creates six batches in segments (one each, unless a size is given), and a seventh that is only in the journal. */
 async function sixAndOne(
   world: World,
   segmentBytes = 100,
@@ -43,7 +43,7 @@ const segmentFiles = (world: World): number =>
 
 const startsOf = (log: StoredLog): number[] => [log.logStart, log.localStart]
 
-test('a power cut at any step leaves all of it, or what is left of it', async () => {
+test('a power cut at any step of a release leaves the log either complete or fully released', async () => {
   for (const to of [1, 5]) {
     for (let step = 0; ; step++) {
       const world = new World(step + 1)
@@ -70,7 +70,7 @@ test('a power cut at any step leaves all of it, or what is left of it', async ()
   }
 })
 
-test('no file goes before it is durable that it may', async () => {
+test('no file is deleted before the release is durable', async () => {
   const world = new World()
   const { log } = await sixAndOne(world)
   world.disk.holds = ({ operation, path }) => operation === 'sync' && path.includes('/journal/')
@@ -88,7 +88,7 @@ test('no file goes before it is durable that it may', async () => {
   assert.deepEqual(unlinked(), [0, 1, 2, 3].map(logFile))
 })
 
-test('what was accepted before and after it keeps its order', async () => {
+test('changes accepted before and after a release keep their order', async () => {
   for (const [what, change] of [
     ['a truncation before', (log) => (log.truncate(position(2, 5)), log.release(asOffset(4)))],
     ['a truncation after', (log) => (log.release(asOffset(4)), log.truncate(position(2, 5)))],
@@ -109,7 +109,7 @@ test('what was accepted before and after it keeps its order', async () => {
   }
 })
 
-test('it takes the place of nothing that begins anew meanwhile', async () => {
+test('a pending release does not affect a log that is installed meanwhile', async () => {
   const world = new World()
   const { store, log } = await sixAndOne(world)
   log.release(asOffset(4))
@@ -123,7 +123,7 @@ test('it takes the place of nothing that begins anew meanwhile', async () => {
   assert.deepEqual(await world.read(again), Buffer.from(fresh))
 })
 
-test('segments that are being written anew as they go are left out', async () => {
+test('a rewrite of segments that are released meanwhile is discarded', async () => {
   const world = new World()
   const { store, log, sent } = await sixAndOne(world)
   const rewriter = await world.do(log.rewriteSegments({ from: asOffset(2), to: asOffset(4) }))
@@ -146,7 +146,7 @@ async function harm(world: World, base: number, at: number): Promise<void> {
 
 const isCorrupt = (error: unknown): boolean => error instanceof StoreError && error.code === 'corrupt'
 
-test('damage below goes with it', async () => {
+test('a release clears the damage below it', async () => {
   const world = new World()
   const { log, sent } = await sixAndOne(world)
   await harm(world, 2, 100)
@@ -157,7 +157,7 @@ test('damage below goes with it', async () => {
   assert.deepEqual(await world.read(log, asOffset(log.localStart)), Buffer.concat(sent.slice(3)))
 })
 
-test('where it ends inside of a segment, what is damaged above is enough to heal it, and nobody reads what stands below', async () => {
+test('after a release inside a segment, repairing the damage above it suffices, and data below is never read', async () => {
   const world = new World()
   const { store, log, sent } = await sixAndOne(world, 10 * LARGE)
   assert.equal(log.segments().length, 1)
@@ -178,7 +178,7 @@ test('where it ends inside of a segment, what is damaged above is enough to heal
   await assert.rejects(readOne(world, again, 1), { code: 'not-local' })
 })
 
-test('an install says where the bytes begin, above the log start, and all of that comes at once', async () => {
+test('an install atomically sets a local start offset above the log start offset', async () => {
   for (let step = 0; ; step++) {
     const world = new World(step + 1)
     const { store, log, sent } = await sixAndOne(world)
@@ -199,7 +199,7 @@ test('an install says where the bytes begin, above the log start, and all of tha
   }
 })
 
-test('a directory that an older build may open has no such log', async () => {
+test('a release is rejected in a directory that an older build may open', async () => {
   const world = new World()
   const store = await world.open()
   const log = create(store)

@@ -1,4 +1,4 @@
-// Which snapshots count and which stay: a settled one at or above the log start is never lost to later ones.
+// Tests which snapshots are valid and which are kept. Later snapshots never displace the last settled one at or above the log start.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -27,7 +27,7 @@ async function held(world: World, log: StoredLog): Promise<number[]> {
   return survey.held.map(({ offset }) => offset)
 }
 
-test('the newest settled one stays however many come after it, and is found when they are truncated', async () => {
+test('the newest settled snapshot outlives any number of later ones, and is found when they are truncated', async () => {
   const { world, log } = await logTo(10)
   await world.do(log.snapshots.save(position(1, 2), body('two')))
   await world.do(log.snapshots.save(position(1, 3), body('three')))
@@ -39,13 +39,13 @@ test('the newest settled one stays however many come after it, and is found when
   assert.equal(Buffer.from(found?.bytes ?? []).toString(), 'three')
 })
 
-test('after a start, when nothing is known to be settled, the oldest stays', async () => {
+test('after a restart, when no snapshot is known to be settled, the oldest is kept', async () => {
   const { world, log } = await logTo(10)
   for (let at = 2; at <= 6; at++) await world.do(log.snapshots.save(position(1, at), body(`${at}`)))
   assert.deepEqual(await held(world, log), [2, 6])
 })
 
-test('one that was adopted waits above the end, through a power cut, and counts once the log has come there', async () => {
+test('an adopted snapshot above the log end survives a power cut, and is valid once the log reaches it', async () => {
   const { world, log } = await logTo(3)
   await world.do(log.snapshots.adopt(position(1, 5), body('five')))
   await world.do(log.snapshots.save(position(1, 3), body('three')))
@@ -62,7 +62,7 @@ test('one that was adopted waits above the end, through a power cut, and counts 
   assert.deepEqual(await held(world, again), [5])
 })
 
-test('one that was adopted for a later epoch waits too where the log already has as many records of an earlier one', async () => {
+test('an adopted snapshot of a later epoch is kept even if an earlier epoch already covers its offset', async () => {
   const { world, log } = await logTo(3)
   await world.do(log.snapshots.adopt(position(2, 3), body('three of two')))
   assert.deepEqual((await world.do(log.snapshots.survey())).ahead, [position(2, 3)])
@@ -75,7 +75,7 @@ test('one that was adopted for a later epoch waits too where the log already has
   assert.equal(Buffer.from(found?.bytes ?? []).toString(), 'three of two')
 })
 
-test('one that was adopted for an earlier epoch stays where the log still has a later one that is to go', async () => {
+test('an adopted snapshot of an earlier epoch is kept while the log has a later epoch awaiting truncation', async () => {
   const { world, log } = await logTo(3)
   log.startEpoch(asLeaderEpoch(2))
   await world.do(log.snapshots.adopt(position(1, 5), body('five of one')))
@@ -88,7 +88,7 @@ test('one that was adopted for an earlier epoch stays where the log still has a 
   assert.deepEqual(await held(world, log), [4, 5])
 })
 
-test('what a truncation left above the end goes with the next one', async () => {
+test('a snapshot that a truncation left above the log end is deleted with the next save', async () => {
   const { world, log } = await logTo(9)
   await world.do(log.snapshots.save(position(1, 8), body('eight')))
   log.truncate(position(1, 4))
@@ -98,7 +98,7 @@ test('what a truncation left above the end goes with the next one', async () => 
   assert.deepEqual([counting, ahead], [[position(1, 4)], []])
 })
 
-test('a damaged one is listed and can not be read', async () => {
+test('a damaged snapshot is listed but cannot be read', async () => {
   const { world, log } = await logTo(4)
   await world.do(log.snapshots.save(position(1, 2), body('two')))
   await world.do(log.snapshots.save(position(1, 4), body('four')))

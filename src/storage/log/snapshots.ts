@@ -1,7 +1,9 @@
-// Snapshots of derived state beside a log: `<offset>-<epoch>.snapshot`. One that the log does not hold the position of is as
-// good as none, and so is one below the local start: what comes after it can't be read here. Which stay: the newest two of the
-// settled ones (no truncation takes them), and of the others the oldest and the newest. So once a settled one was there at or
-// above the local start, the oldest that the log holds is settled: it is no newer than that one, or it is the one that took its place.
+// Snapshots of derived state, stored beside a log as `<offset>-<epoch>.snapshot`. A snapshot is unusable if the log does not contain
+// its position, or if it is below the local start offset, because the records after it can't be read here.
+//
+// Retention keeps the newest two settled snapshots (those that no truncation can invalidate), and the oldest and newest unsettled
+// ones. Once a settled snapshot has existed at or above the local start, the oldest usable one is therefore always settled: it is
+// either no newer than that one, or its replacement.
 //
 // Format: "CHSN", version u16, 0 u16, epoch i32, offset i64, body bytes u32, CRC-32C of the body u32, body.
 
@@ -30,7 +32,7 @@ export class SnapshotFiles implements Snapshots {
   #last: Promise<boolean> = Promise.resolve(true)
   #waiting: Snapshot | undefined
   #settled: Position | undefined
-  /** Adopted, and the log has not come there yet. */
+  /** The position of the last adopted snapshot, which is kept until the log reaches it. */
   #adopted: Position | undefined
 
   /** `ready` makes sure that the log's folder exists. */
@@ -40,7 +42,7 @@ export class SnapshotFiles implements Snapshots {
     readonly log: StoredLog
     readonly directory: string
     readonly ready: () => Promise<void>
-    /** Called when the disk is full. True: it has freed some space. */
+    /** Called when the disk is full. Returns true if it freed some space. */
     readonly freeSpace?: () => Promise<boolean>
   }) {
     this.#disk = deps.disk
@@ -51,7 +53,7 @@ export class SnapshotFiles implements Snapshots {
     this.#freeSpace = deps.freeSpace ?? (() => Promise.resolve(false))
   }
 
-  /** Of several that come faster than they are written, the last one counts. */
+  /** Saves a snapshot. If several arrive faster than they can be written, only the last one is written. */
   save(at: Position, bytes: Uint8Array): Promise<boolean> {
     const idle = this.#waiting === undefined
     this.#waiting = { at, bytes }
@@ -140,7 +142,7 @@ export class SnapshotFiles implements Snapshots {
     }
   }
 
-  /** What a truncation left above the end goes too; an adopted one waits there for the log. */
+  /** Deletes obsolete snapshots, including those that a truncation left above the log end. An adopted one is kept for the log to reach. */
   async #removeOld(): Promise<void> {
     const names = await this.#names()
     const held = names.filter((name) => this.#holds(positionOf(name)))
@@ -150,7 +152,7 @@ export class SnapshotFiles implements Snapshots {
     const others = held.filter((name) => !isSettled(name))
     const kept = new Set([...settled.slice(-KEPT), ...others.slice(0, 1), ...others.slice(-1)])
     const adopted = this.#adopted
-    // Also where it is not ahead: the log may end in a later epoch, and begin later on this disk, which both go with the install.
+    // Keep it even if it is not ahead of the log, whose later epoch and higher local start the coming install will discard.
     const isPast = adopted && (this.#holds(adopted) || adopted.offset < this.#log.logStart)
     if (adopted !== undefined && isPast === false) kept.add(nameOf(adopted))
     for (const name of names) {
@@ -158,7 +160,7 @@ export class SnapshotFiles implements Snapshots {
     }
   }
 
-  /** Ascending in offset, then epoch. */
+  /** Lists the snapshot files, sorted by offset and then epoch. */
   async #names(): Promise<string[]> {
     const names = (await listIfThere(this.#disk, this.#directory)) ?? []
     return names.filter((name) => parseName(name) !== undefined).toSorted(byPosition)
@@ -178,7 +180,7 @@ export function encodeSnapshot(at: Position, body: Uint8Array): Uint8Array {
   return out.view()
 }
 
-/** Undefined when it is damaged, of another position, or of a version not known here. */
+/** Returns the body, or undefined if the snapshot is damaged, is for another position, or has an unknown version. */
 export function decodeSnapshot(bytes: Uint8Array, at: Position): Uint8Array | undefined {
   try {
     const input = new ByteReader(bytes)
@@ -203,7 +205,7 @@ function parseName(name: string): Position | undefined {
   return { offset: asOffset(Number(match[1])), epoch: asLeaderEpoch(Number(match[2])) }
 }
 
-/** Of a name that is one. */
+/** Parses a name that is known to be a valid snapshot name. */
 function positionOf(name: string): Position {
   const at = parseName(name)
   assert(at !== undefined, () => `a snapshot called ${name}`)

@@ -1,10 +1,10 @@
-// A segment whose records carry no time is as old as its file, over a start too.
+// Tests that a segment without record timestamps takes its age from its file, also across restarts.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { append, create, found, World } from '../testing/world.ts'
 
-test('what a start finds without a timestamp tells when it was written, until it is written again', async () => {
+test('a segment without timestamps reports its file time after a restart, until it is written again', async () => {
   const world = new World()
   let store = await world.open()
   const before = create(store)
@@ -24,7 +24,7 @@ test('what a start finds without a timestamp tells when it was written, until it
   await world.do(store.close())
 })
 
-test('records with a time need no other', async () => {
+test('a segment with timestamps does not use its file time', async () => {
   const world = new World()
   let store = await world.open()
   append(create(store))

@@ -1,4 +1,4 @@
-// Bytes that a truncation is about to cut are not the log's any more: what is bad of them is no damage, and in nobody's way.
+// Tests that corrupt bytes which a pending truncation will remove are not reported as damage, and block no reader.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -11,7 +11,7 @@ import { append, create, type DiskCall, found, position, World } from '../testin
 const LARGE = SMALL_STORE.directBytesMin + 500
 const FILE = '/data/logs/a.1/00000000000000000000.log'
 
-/** The magic byte of the batch at offset `bad` is none. */
+/** Corrupts the magic byte of the batch at offset `bad`. */
 async function damage(world: World, batches: readonly Uint8Array[], bad: number): Promise<void> {
   const file = await world.do(world.env.disk.open(FILE, 'write'))
   const at = batches.slice(0, bad).reduce((sum, batch) => sum + batch.length, 0)
@@ -19,7 +19,7 @@ async function damage(world: World, batches: readonly Uint8Array[], bad: number)
   await world.do(file.close())
 }
 
-/** Five batches in one segment, one of them bad, and no index knows them. */
+/** Creates an unindexed segment of five batches, one of them corrupt. */
 async function damagedAt(bad: number): Promise<{ world: World; log: StoredLog }> {
   const world = new World()
   const store = await world.open({ tailCacheBytes: 1 })
@@ -34,7 +34,7 @@ async function damagedAt(bad: number): Promise<{ world: World; log: StoredLog }>
   return { world, log: found(await world.open({ tailCacheBytes: 1 })) }
 }
 
-/** Cut at 2, with something else in its place, while a write to the segment keeps the truncation out of the journal. */
+/** Truncates to offset 2 and appends new data, while a stalled segment write keeps the truncation out of the journal. */
 async function cutAtTwo(world: World, log: StoredLog): Promise<void> {
   world.disk.holds = ({ operation, path }) => operation === 'write' && path === FILE
   append(log, LARGE)
@@ -46,7 +46,7 @@ async function cutAtTwo(world: World, log: StoredLog): Promise<void> {
 }
 
 for (const bad of [2, 3, 4]) {
-  test(`what is bad at offset ${bad} of what is cut at 2 is no damage of what came instead`, async () => {
+  test(`corruption at offset ${bad} of a log truncated to 2 does not affect the replacement data`, async () => {
     const { world, log } = await damagedAt(bad)
     const told: unknown[] = []
     log.onDamage((damage) => told.push(damage))
@@ -62,7 +62,7 @@ for (const bad of [2, 3, 4]) {
   })
 }
 
-test('a bad header just above what is asked for is nothing to the read', async () => {
+test('a corrupt header just above the requested range does not affect the read', async () => {
   const world = new World()
   const store = await world.open({ tailCacheBytes: 1 })
   const log = create(store)
@@ -75,7 +75,7 @@ test('a bad header just above what is asked for is nothing to the read', async (
   assert.equal(log.damage, undefined)
 })
 
-test('what is cut and written anew while it is looked through is no damage', async () => {
+test('data that is truncated and rewritten during a damage scan is not reported as damage', async () => {
   for (const larger of [-300, 0, 300]) {
     const { world, log } = await damagedAt(3)
     const told: unknown[] = []
@@ -83,7 +83,7 @@ test('what is cut and written anew while it is looked through is no damage', asy
     await cutAtTwo(world, log)
     const isWrite = (call: DiskCall): boolean => call.operation === 'write' && call.path === FILE
     let reads = 0
-    // The first two are the search's, and find the bad one.
+    // The first two reads belong to the lookup, which finds the corrupt batch.
     world.disk.holds = (call) => isWrite(call) || (call.operation === 'read' && call.path === FILE && ++reads === 3)
     const seeking = log.seekTimestamp(1004, log.end.offset)
     await world.pass(100)
@@ -98,7 +98,7 @@ test('what is cut and written anew while it is looked through is no damage', asy
   }
 })
 
-test('what is bad below the log start is in no search’s way', async () => {
+test('corruption below the log start offset does not block a timestamp lookup', async () => {
   const { log, world } = await damagedAt(1)
   log.advanceLogStart(asOffset(3))
   for (let times = 0; times < 2; times++) {
@@ -108,7 +108,7 @@ test('what is bad below the log start is in no search’s way', async () => {
   assert.equal(log.damage, undefined)
 })
 
-test('a search that a truncation overtakes in the file goes on in what is left of it', async () => {
+test('a timestamp lookup that races with a truncation continues in the rest of the file', async () => {
   for (const held of [1, 2, 3]) {
     const { world, log } = await damagedAt(3)
     await cutAtTwo(world, log)

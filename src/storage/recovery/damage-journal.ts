@@ -1,4 +1,4 @@
-// Damages the journal as a failing disk would, in what had been durable: a frame that later ones follow. For `chronik chaos` and tests.
+// Corrupts durable journal data as a failing disk would, in a frame that later frames follow. Used by `chronik chaos` and tests.
 
 import type { Disk } from '../../env/disk.ts'
 import { decodeCheckpoint } from '../journal/checkpoint.ts'
@@ -17,8 +17,8 @@ export interface PlaceToDamage {
 }
 
 /**
- * A byte of a frame that counts, and that two others follow: so the first of these was written once it was synced, and is
- * synced itself. One of the checkpoint where there is no such frame. `pick`: uniform in [0, 1).
+ * Picks a byte in a frame that replay needs and that two more frames follow. The first of those proves that the frame was fsynced,
+ * and is itself fsynced. Falls back to a byte of the checkpoint if there is no such frame. `pick` is uniform in [0, 1).
  */
 export function placeToDamage(checkpoint: FileBytes, journal: readonly FileBytes[], pick: number): PlaceToDamage {
   const { generation, nextLsn } = decodeCheckpoint(checkpoint.bytes).cursor
@@ -40,7 +40,7 @@ export function placeToDamage(checkpoint: FileBytes, journal: readonly FileBytes
   return followed[Math.floor(pick * followed.length)] ?? { path: checkpoint.path, position: 20 }
 }
 
-/** Of a node that does not run. Returns the file. */
+/** Flips a bit in the journal of a stopped node. Returns the path of the damaged file. */
 export async function damageJournal(disk: Disk, directory: string, pick: number): Promise<string> {
   const load = async (path: string) => ({ path, bytes: await readWholeFile(disk, path) })
   const checkpoint = await load(`${directory}/checkpoint`)

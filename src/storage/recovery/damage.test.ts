@@ -1,5 +1,5 @@
-// Law R5: bad bytes never move a log's end, nothing of them is served, the rest goes on, and what the leader sends takes
-// their place, whenever the power fails.
+// Tests law R5: corrupt bytes never move a log's end and are never served, the rest of the log keeps working, and the leader's data
+// replaces them, even across power cuts.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -40,7 +40,7 @@ async function readOne(world: World, log: StoredLog, from: number): Promise<Offs
   return answer.next
 }
 
-/** Which offsets are not served, batch by batch. */
+/** Returns the offsets that can't be read, checking batch by batch. */
 async function unreadable(world: World, log: StoredLog): Promise<number[]> {
   const bad: number[] = []
   for (let from: number = log.logStart; from < log.end.offset; from++) {
@@ -54,7 +54,7 @@ async function unreadable(world: World, log: StoredLog): Promise<number[]> {
   return bad
 }
 
-/** As the replication layer would, from what the leader has. */
+/** Repairs the log from the leader's batches, as the replication layer would. */
 async function repair(world: World, log: StoredLog, leader: readonly Uint8Array[], batchesAtOnce = 100): Promise<void> {
   const summaries = leader.map((batch) => summarizeBatches(batch)[0]!)
   let next = log.damage?.from
@@ -70,7 +70,7 @@ async function repair(world: World, log: StoredLog, leader: readonly Uint8Array[
   }
 }
 
-/** Six batches of one record each, two bad ones in the middle of the segment. */
+/** Creates a segment of six one-record batches, with two corrupt ones in the middle. */
 async function damagedLog(world: World): Promise<{ log: StoredLog; sent: Uint8Array[] }> {
   const store = await world.open(UNCACHED)
   const log = create(store)
@@ -84,7 +84,7 @@ async function damagedLog(world: World): Promise<{ log: StoredLog; sent: Uint8Ar
   return { log: found(await world.open(UNCACHED)), sent }
 }
 
-test('a bad batch is found by a read, told once, and not served; what is before and after it is', async () => {
+test('a read detects a corrupt batch and reports it once, and only the batches around it are served', async () => {
   const world = new World()
   const { log, sent } = await damagedLog(world)
   const heard: Damage[] = []
@@ -97,7 +97,7 @@ test('a bad batch is found by a read, told once, and not served; what is before 
   assert.deepEqual(heard, [{ from: 2, to: 4 }])
   assert.deepEqual(log.end, position(1, 6))
   await assert.rejects(world.do(log.seekTimestamp(0, log.end.offset)), isCorrupt)
-  // It goes on: new bytes go to a new segment.
+  // The log keeps working, and appends go to a new segment.
   log.startEpoch(asLeaderEpoch(2))
   const more = append(log, LARGE)
   await repair(world, log, sent)
@@ -111,7 +111,7 @@ test('a bad batch is found by a read, told once, and not served; what is before 
   assert.deepEqual(left, [])
 })
 
-test('a segment that is gone, or shorter than recorded, is damage from the start on', async () => {
+test('a missing or short segment is reported as damage at startup', async () => {
   for (const [what, from] of [
     ['gone', 0],
     ['short', 3],
@@ -143,7 +143,7 @@ test('a segment that is gone, or shorter than recorded, is damage from the start
     assert.deepEqual(again.end, position(1, 5))
     sent.push(append(again, LARGE))
     assert.deepEqual(await unreadable(world, again), [0, 1, 2, 3, 4].slice(from))
-    // Nobody repairs it: it is still damage at the next start.
+    // Without a repair, the next startup reports the damage again.
     world.host.kill()
     const third = found(await world.open(UNCACHED))
     assert.deepEqual(third.damage, { from, to: 5 }, what)
@@ -157,7 +157,7 @@ test('a segment that is gone, or shorter than recorded, is damage from the start
 })
 
 for (const how of ['kill', 'cut'] as const) {
-  test(`a repair is there as a whole or not at all, ${how} at any step`, async () => {
+  test(`a repair is atomic, ${how} at any step`, async () => {
     let finished = 0
     for (let step = 0; finished === 0; step++) {
       const world = new World(step)
@@ -192,12 +192,12 @@ for (const how of ['kill', 'cut'] as const) {
   })
 }
 
-test('only batches that chain to the segment end are believed behind damage', async () => {
+test('after damage, only batches that chain to the end of the segment are trusted', async () => {
   const world = new World()
   const store = await world.open(UNCACHED)
   const log = create(store)
   const first = append(log, LARGE)
-  // A record that carries a batch with plausible offsets, as somebody may send on purpose.
+  // A record whose value is a batch with plausible offsets, as a client might send deliberately.
   const planted = testBatch({ baseOffset: 2, epoch: 1, payloadBytes: 100, seed: 5 })
   const payload = testBatch({ baseOffset: 1, epoch: 1, payloadBytes: LARGE, count: 3, seed: 1 })
   payload.set(planted, 200)
@@ -224,7 +224,7 @@ function reCrc(batch: Uint8Array): Uint8Array {
   return copy
 }
 
-test('what a log loses, its damage loses too', async () => {
+test('damage is cleared for offsets that are removed from the log', async () => {
   const world = new World()
   const { log, sent } = await damagedLog(world)
   await assert.rejects(readOne(world, log, 3), isCorrupt)
@@ -241,7 +241,7 @@ test('what a log loses, its damage loses too', async () => {
   assert.deepEqual(await world.read(again), Buffer.concat([...sent.slice(0, 3), fresh]))
 })
 
-test('a truncation to either border of damage cuts there, and one below the log start forgets it', async () => {
+test('a truncation to either edge of the damage works, and damage below the log start is cleared', async () => {
   for (const at of [2, 4, 5]) {
     const world = new World()
     const { log, sent } = await damagedLog(world)
@@ -262,7 +262,7 @@ test('a truncation to either border of damage cuts there, and one below the log 
   assert.equal(log.damage, undefined)
 })
 
-test('a truncation that was not known to meet damage finds its place all the same', async () => {
+test('a truncation that runs into undetected damage still finds its position', async () => {
   for (const at of [1, 2, 3, 4, 5]) {
     const world = new World()
     const { log, sent } = await damagedLog(world)
@@ -284,7 +284,7 @@ test('a truncation that was not known to meet damage finds its place all the sam
   }
 })
 
-test('a leader that has no more of the damage than from its log start on is enough', async () => {
+test('a repair succeeds if the leader has the damaged range only from its log start offset', async () => {
   const world = new World()
   const { log, sent } = await damagedLog(world)
   await assert.rejects(readOne(world, log, 2), isCorrupt)
@@ -298,7 +298,7 @@ test('a leader that has no more of the damage than from its log start on is enou
   assert.deepEqual(await world.read(again), Buffer.concat(sent.slice(3)))
 })
 
-test('a repair refuses what is not the log, and what is not asked for', async () => {
+test('a repair rejects batches that do not match the log or were not requested', async () => {
   const world = new World()
   const { log, sent } = await damagedLog(world)
   await assert.rejects(world.do(log.repair(sent[2]!, summarizeBatches(sent[2]!))), /nothing to repair/)
@@ -311,13 +311,13 @@ test('a repair refuses what is not the log, and what is not asked for', async ()
   await assert.rejects(wrong(sent[1]!), /repair from 1/)
   const tooMuch = Buffer.concat(sent.slice(2, 5))
   await assert.rejects(wrong(tooMuch), /repair beyond 4/)
-  // Another batch for the offsets is believed when its epoch and CRC are right: the leader compacts as well.
+  // A different batch for the same offsets is accepted if its epoch and CRC are valid, because the leader compacts too.
   const other = fillerBatch(asOffset(2), asOffset(3), asLeaderEpoch(1))
   assert.equal(await wrong(other), 4)
   assert.deepEqual(await world.read(log), Buffer.concat([...sent.slice(0, 2), other, ...sent.slice(4)]))
 })
 
-test('a change that overtakes a repair makes it begin anew', async () => {
+test('a log change during a repair restarts the repair', async () => {
   const world = new World()
   const { log, sent } = await damagedLog(world)
   await assert.rejects(readOne(world, log, 2), isCorrupt)
@@ -330,7 +330,7 @@ test('a change that overtakes a repair makes it begin anew', async () => {
   assert.deepEqual(await world.read(log), Buffer.concat(sent.slice(0, 5)))
 })
 
-test('several segments are repaired one after the other, on a full disk not at all', async () => {
+test('several segments are repaired in sequence, but none on a full disk', async () => {
   const world = new World()
   const store = await world.open(UNCACHED)
   const log = create(store, 'a', ONE_BATCH_SEGMENTS)
@@ -363,7 +363,7 @@ test('several segments are repaired one after the other, on a full disk not at a
   assert.deepEqual(await world.read(last), Buffer.concat(sent))
 })
 
-test('bytes that the disk does not give any more are damage, and can be repaired', async () => {
+test('unreadable bytes count as damage, and can be repaired', async () => {
   const world = new World()
   const store = await world.open(UNCACHED)
   const log = create(store)
@@ -377,7 +377,7 @@ test('bytes that the disk does not give any more are damage, and can be repaired
   assert.deepEqual(await world.read(log), Buffer.concat(sent))
 })
 
-test('damage below the log start matters to nobody, and reads above it go on', async () => {
+test('damage below the log start offset is ignored, and reads above it succeed', async () => {
   const world = new World()
   const { log, sent } = await damagedLog(world)
   log.advanceLogStart(asOffset(4))

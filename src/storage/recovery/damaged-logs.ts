@@ -1,4 +1,4 @@
-// Which logs a directory with a damaged journal had, and with which voters: whether the node may discard them depends on it (law R5).
+// Finds the logs, and their voters, that a directory with a damaged journal had. They determine whether the node may discard them (law R5).
 
 import type { EpochStart } from '../../base/epoch-table.ts'
 import type { Disk } from '../../env/disk.ts'
@@ -8,7 +8,7 @@ import type { JournalRecord } from '../journal/journal-record.ts'
 import { JournalSlots } from '../journal/journal-slots.ts'
 import type { DamagedLog } from '../store.ts'
 
-/** The `known` logs, and those whose creation is in any readable frame; some of these may have been dropped since. */
+/** Returns the `known` logs plus those created in any readable frame. Some may have been dropped since. */
 export async function logsInJournal(disk: Disk, journal: string, known: readonly DamagedLog[]): Promise<DamagedLog[]> {
   const logs = [...known]
   /** By incarnation: the start of the highest epoch that names voters. */

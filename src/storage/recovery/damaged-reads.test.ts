@@ -1,5 +1,5 @@
-// A batch's base offset, leader epoch and magic lie outside its CRC: a flipped bit there must not make a reader skip or
-// rename records (law R5).
+// A batch's CRC does not cover its base offset, leader epoch or magic byte. Tests that a flipped bit there does not make a reader
+// skip or renumber records (law R5).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -11,7 +11,7 @@ import { StoreError } from '../store.ts'
 import { SMALL_LOG, SMALL_STORE, testBatch } from '../testing/batches.ts'
 
 const BATCHES = 5
-/** The last byte of each. */
+/** The position of each field's last byte. */
 const FIELDS = [
   ['base offset', 7],
   ['leader epoch', 15],

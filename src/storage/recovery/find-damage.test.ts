@@ -1,4 +1,4 @@
-// Where damage begins and ends: a segment is good only if its batches end where both its offsets and its bytes end.
+// Tests the extent of damage. A segment is intact only if its batches end at both its recorded end offset and its recorded size.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import { findDamage } from './find-damage.ts'
 import { testBatch } from '../testing/batches.ts'
 import { World } from '../testing/world.ts'
 
-test('a segment that is recorded with more bytes, or with fewer, than its batches have is damaged', async () => {
+test('a segment whose recorded size differs from the size of its batches is damaged', async () => {
   const world = new World()
   const batches = [0, 1, 2].map((baseOffset) => testBatch({ baseOffset, epoch: 1 }))
   const size = batches[0]!.length
@@ -27,7 +27,7 @@ test('a segment that is recorded with more bytes, or with fewer, than its batche
   assert.ok(more !== undefined && more.endPosition === 3 * size + 10)
 })
 
-test('a batch of another epoch than the log has there is damaged, where that is known', async () => {
+test('a batch whose epoch contradicts the epoch table is damaged', async () => {
   const world = new World()
   const batches = [1, 2, 1].map((epoch, baseOffset) => testBatch({ baseOffset, epoch }))
   const bytes = batches.reduce((sum, batch) => sum + batch.length, 0)

@@ -1,6 +1,6 @@
-// Finds what of a segment file can't be used (law R5): one range from the first bad batch to where everything up to the
-// recorded end is good again. A good batch between two bad ones is given up with them: only batches that chain to the end
-// are certainly the log's own, and not the content of some damaged record that looks like a batch.
+// Finds the damaged range of a segment file (law R5): from the first bad batch to the point from which everything up to the recorded
+// end is intact. A good batch between two bad ones is included in the range. Only batches that chain to the end are certain to be
+// real, and not a damaged record's content that looks like a batch.
 
 import { crc32c } from '../../base/crc32c.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
@@ -26,7 +26,7 @@ export interface SegmentDamage {
   readonly from: Offset
   /** Exclusive. */
   readonly to: Offset
-  /** File positions: good up to the one, and again from the other on. */
+  /** The damaged byte range of the file, from `position` up to `endPosition`. */
   readonly position: number
   readonly endPosition: number
 }
@@ -35,13 +35,13 @@ export interface SuspectSegment {
   readonly base: Offset
   /** Exclusive. */
   readonly end: Offset
-  /** As recorded. */
+  /** The segment's size according to the journal. */
   readonly bytes: number
-  /** The epoch that the table says the batch must have; undefined where it does not say. */
+  /** Returns the epoch that a batch must have according to the epoch table, or undefined to skip the check. */
   readonly epochAt: (offset: Offset) => LeaderEpoch | undefined
 }
 
-/** Undefined when the whole segment is good. Without a file all of it is bad. */
+/** Returns undefined if the segment is intact. If the file is missing, the whole segment is damaged. */
 export async function findDamage(
   file: DiskFile | undefined,
   segment: SuspectSegment,
@@ -66,7 +66,7 @@ class DamageScan {
   readonly #segment: SuspectSegment
   #window = new Uint8Array(0)
   #windowAt = 0
-  /** The last attempt to load failed: bytes are there that the disk does not give. */
+  /** True if the last read failed with EIO. */
   #unreadable = false
 
   constructor(file: DiskFile, segment: SuspectSegment) {
@@ -78,7 +78,7 @@ class DamageScan {
     return position === this.#segment.bytes && offset === this.#segment.end
   }
 
-  /** Goes from batch to batch as long as they are good and follow one another; where that ends. */
+  /** Follows valid, consecutive batches, and returns where they end. */
   async follow(position: number, offset: Offset): Promise<Place> {
     let at: Place = { position, offset }
     for (;;) {
@@ -88,10 +88,10 @@ class DamageScan {
     }
   }
 
-  /** The first place behind a bad batch from which batches follow one another to the segment's end. */
+  /** Finds the first place after a bad batch from which valid batches chain to the segment's end. */
   async findEndOfDamage(position: number, offset: Offset): Promise<Place | undefined> {
     const { bytes } = this.#segment
-    // Where nothing of the bad batches is left, the good ones begin at once.
+    // Start at `position` itself, because the good batches begin right there if the bad ones are missing entirely.
     for (let at = position; at + BATCH_HEADER_BYTES <= bytes;) {
       const block = await this.#load(at, BATCH_HEADER_BYTES)
       const unreadable = this.#unreadable
@@ -143,7 +143,7 @@ class DamageScan {
     return epoch === undefined || epoch === leaderEpochAt(bytes, at)
   }
 
-  /** Undefined where not all of it is there, or can be read. */
+  /** Returns undefined if any of the bytes are missing or unreadable. */
   async #view(position: number, bytes: number): Promise<Uint8Array | undefined> {
     const at = position - this.#windowAt
     if (at < 0 || at + bytes > this.#window.length) await this.#load(position, bytes)
@@ -151,7 +151,7 @@ class DamageScan {
     return from + bytes <= this.#window.length ? this.#window.subarray(from, from + bytes) : undefined
   }
 
-  /** Up to a window of bytes from there on, `bytes` at least if they are there. */
+  /** Loads a window of the file from `position`, of at least `bytes` if the file has them. */
   async #load(position: number, bytes: number): Promise<Uint8Array> {
     const window = new Uint8Array(Math.max(bytes, WINDOW_BYTES))
     let read = 0
@@ -168,7 +168,7 @@ class DamageScan {
   }
 }
 
-/** The first place from `at` on where a whole header with the magic byte may stand. */
+/** Returns the first position from `at` at which a complete batch header has the right magic byte. */
 function nextMagic(block: Uint8Array, at: number): number | undefined {
   const found = block.indexOf(MAGIC_V2, at + MAGIC_AT)
   if (found < 0 || found - MAGIC_AT + BATCH_HEADER_BYTES > block.length) return undefined

@@ -1,5 +1,5 @@
-// What of a log's segments is known to be bad (law R5), one range per segment. Known by this process only: a flipped bit is
-// found again by the next process that reads it, a missing file by its start.
+// The known damage in a log's segments (law R5), one range per segment. It is not persisted: after a restart, a read finds a flipped
+// bit again, and recovery finds a missing file.
 
 import type { Offset } from '../../base/brand.ts'
 import type { AcceptedStarts } from '../log/accepted-starts.ts'
@@ -8,7 +8,7 @@ import type { Damage } from '../store.ts'
 
 export class LogDamage {
   readonly #bySegment = new Map<Offset, SegmentDamage>()
-  /** What lies wholly below the local start matters to nobody, but is still in the way of whoever reads the segment's file. */
+  /** Damage entirely below the local start offset is not reported, but is still tracked, because file scans must skip it. */
   readonly #starts: Pick<AcceptedStarts, 'localStart'>
   readonly #listeners: ((damage: Damage) => void)[] = []
 
@@ -20,7 +20,7 @@ export class LogDamage {
     this.#listeners.push(listener)
   }
 
-  /** The lowest one that matters. */
+  /** The lowest damaged range that reaches above the local start offset. */
   get first(): SegmentDamage | undefined {
     let first: SegmentDamage | undefined
     for (const damage of this.#bySegment.values()) {
@@ -34,7 +34,7 @@ export class LogDamage {
     return this.#bySegment.get(base)
   }
 
-  /** The range that holds the offset. */
+  /** Returns the damaged range that contains the offset. */
   at(offset: Offset): SegmentDamage | undefined {
     for (const damage of this.#bySegment.values()) {
       if (offset >= damage.from && offset < damage.to) return damage
@@ -49,7 +49,7 @@ export class LogDamage {
     for (const listener of this.#listeners) listener({ from, to })
   }
 
-  /** Notes damage that a read found, unless it is known. Only what lies below `cleanBelow` counts: the rest is about to be truncated. */
+  /** Records damage that a read found, unless it is known. Ignores the part from `cleanBelow` on, which is about to be truncated. */
   report(found: SegmentDamage, cleanBelow: Offset): void {
     if (found.from >= cleanBelow) return
     const damage = found.to > cleanBelow ? { ...found, to: cleanBelow } : found
@@ -64,17 +64,17 @@ export class LogDamage {
   truncate(offset: Offset): void {
     for (const [segment, damage] of this.#bySegment) {
       if (damage.from >= offset) this.#bySegment.delete(segment)
-      // Nothing is left of the segment behind it.
+      // The truncation also removes everything after the damage, so the range now ends at the offset.
       else if (damage.to > offset) this.#bySegment.set(segment, { ...damage, to: offset })
     }
   }
 
-  /** Nothing is left of the log. */
+  /** Forgets all damage, when the whole log is replaced. */
   clear(): void {
     this.#bySegment.clear()
   }
 
-  /** Whether any of the segment that is still served is bad. */
+  /** Whether the segment has damage above the local start offset. */
   matters(segment: Offset): boolean {
     const damage = this.#bySegment.get(segment)
     return damage !== undefined && damage.to > this.#starts.localStart

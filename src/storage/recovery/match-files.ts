@@ -1,6 +1,5 @@
-// The part of recovery that makes the segment files match the final state: what does not count goes, what counts must be
-// there. It looks into a segment only to find how much of it is left where it is too short: the journal alone says where a
-// log ends (law R3).
+// The recovery step that makes the segment files match the recovered state: it deletes stale files and checks that required ones
+// exist. It reads a segment only if it is too short, to see how much is left. The journal alone determines where a log ends (law R3).
 
 import { Level } from '../../base/format-level.ts'
 import type { DirectoryEntry, Disk } from '../../env/disk.ts'
@@ -15,7 +14,7 @@ import { isLogFile, parseSegmentFile, parseSwapFile, segmentFile } from '../segm
 
 const DIRECTORIES_AT_ONCE = 8
 
-/** Returns what the logs' files lack, by incarnation. `level`: the directory's feature level. */
+/** Returns the missing ranges of each log, by incarnation. `level` is the directory's feature level. */
 export async function matchFiles(
   env: StoreEnv,
   logsDirectory: string,
@@ -27,7 +26,7 @@ export async function matchFiles(
   const byDirectory = new Map<string, LogState>()
   for (const log of state.logs.values()) byDirectory.set(log.directory, log)
   const present = await disk.list(logsDirectory)
-  // File managers leave files of their own (.DS_Store). A log's folder may be a link.
+  // Skip stray files such as .DS_Store. A log's folder may be a symbolic link.
   const ours = present.filter(({ name, kind }) => kind === 'directory' || byDirectory.has(name))
   const names = new Set(ours.map(({ name }) => name))
   await inParallel([...names], async (name) => {
@@ -68,7 +67,8 @@ async function matchLog(env: StoreEnv, path: string, log: LogState, level: numbe
       continue
     }
     if (parsed.kind !== 'log') {
-      // A wrong time entry would go unnoticed, and the offset index of a rewritten segment may be that of its predecessor.
+      // Delete indexes that can't be trusted. A wrong time entry would go unnoticed, and a rewritten segment's offset index may be
+      // the old file's.
       const isUsable = segment.indexed || (parsed.kind === 'index' && segment.revision === 0 && !mayBeStale)
       if (!isUsable) await unlinkIfThere(disk, `${path}/${name}`)
       continue
@@ -84,7 +84,7 @@ async function matchLog(env: StoreEnv, path: string, log: LogState, level: numbe
     }
     if (bytes > segment.bytes) await cut(disk, path, segment.baseOffset, segment.bytes)
   }
-  // A deleted index must not come back once the level has risen, also one that the previous process deleted.
+  // Fsync the deletions, including the previous process's, so that a stale index can't reappear after the feature level is raised.
   if (mayBeStale && log.segments.some(({ indexed }) => !indexed)) await disk.syncDirectory(path)
   for (const segment of segments.values()) {
     if (!seen.has(segment.baseOffset)) damage.push(missing(segment))
@@ -93,8 +93,8 @@ async function matchLog(env: StoreEnv, path: string, log: LogState, level: numbe
 }
 
 /**
- * Where a replacement counts, its file takes its place, which is durable before anything relies on it: the last process may
- * have died before it was. Every other swap file counts for nothing. Returns the folder's entries afterwards.
+ * Renames the swap files of journaled replacements into place and deletes all others. The renames are fsynced, because the previous
+ * process may have died before it did that. Returns the folder's entries afterwards.
  */
 async function finishSwaps(disk: Disk, path: string, log: LogState): Promise<DirectoryEntry[]> {
   const entries = await disk.list(path)
@@ -142,13 +142,13 @@ async function cut(disk: Disk, path: string, base: LogState['endOffset'], bytes:
   }
 }
 
-/** Named as a log's folder is, and not a copy of a live one such as `orders-0.7.20260101`. */
+/** Whether the name looks like a log's folder, and is not a copy of a live one such as `orders-0.7.20260101`. */
 function isDroppedLog(folder: string, live: ReadonlyMap<string, LogState>): boolean {
   const [, stem] = /^(.+)\.\d+$/.exec(folder) ?? []
   return stem !== undefined && !live.has(stem)
 }
 
-/** False: it holds something else than a log's files. */
+/** Returns false if the folder can't be removed because it holds other files than a log's. */
 async function removeFolder(disk: Disk, path: string): Promise<boolean> {
   for (const name of (await listIfThere(disk, path)) ?? []) {
     if (isLogFile(name)) await unlinkIfThere(disk, `${path}/${name}`)

@@ -1,5 +1,4 @@
-// A start relies only on what it made sure of: which journal files it syncs, writes again and checks before it changes
-// anything.
+// Tests which journal files recovery fsyncs, rewrites and verifies before it changes anything.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -28,11 +27,11 @@ async function journalHeads(world: World): Promise<Map<string, SlotHead>> {
   return heads
 }
 
-test('every file that is read is synced, no other; the last frame is written again; then comes the rest', async () => {
+test('recovery rewrites the last frame and fsyncs exactly the files that it read before doing anything else', async () => {
   const world = new World()
   const store = await world.open(OPTIONS)
   const log = create(store)
-  // So many votes that files were recycled, and one that was is not in use again.
+  // Write enough votes that files are recycled, and one of them is not reused.
   let needed: string[] = []
   let heads = new Map<string, SlotHead>()
   for (let votes = 0; needed.length < 2 || needed.length === heads.size; votes++) {
@@ -75,7 +74,7 @@ test('nothing is relied on before the last frame has been written again', async 
   assert.match(world.disk.calls.at(-1)?.path ?? '', /journal$/)
 })
 
-test('a tail that an earlier start left in its journal file is checked', async () => {
+test('recovery verifies a tail that an earlier run left in the journal', async () => {
   const world = new World()
   const options = { ...OPTIONS, idleWritebackMs: 1_000_000 }
   const store = await world.open(options)
@@ -95,7 +94,7 @@ test('a tail that an earlier start left in its journal file is checked', async (
   await assert.rejects(world.open(options), (error) => error instanceof StoreError && error.code === 'corrupt')
 })
 
-test('a segment that is too short stays as short, so that the next start sees it too', async () => {
+test('a short segment is not padded, so that the next startup detects it too', async () => {
   const world = new World()
   const store = await world.open()
   append(create(store), 3000)

@@ -1,15 +1,14 @@
-// What a start does before anything else (law R4). In this order, so that a kill or a power cut at any point of it leaves
-// something that the next start recovers to the same state:
+// Recovery, which runs first at every startup (law R4). The steps are ordered so that after a kill or power cut at any point, the
+// next startup recovers to the same state:
 //
-// 1. The names that the last process relied on (checkpoint, journal files) are made durable: their directories are synced.
-// 2. Checkpoint and journal are read; every journal file read is synced, since a killed process may have left it in the
-//    page cache only. The last frame is written again first, the same bytes in the same place: if it was the failure of
-//    its sync that ended the last process, the system may believe its pages to be on disk, and would write nothing.
-//    Nothing else was changed yet.
-// 3. The final state is computed. Only then are segment files made to match it: longer ones are cut, files that count for
-//    nothing removed. A segment shorter than recorded is damage of that log; nothing is shortened to fit.
-// 4. A checkpoint of that state opens the new generation; tails stay where they are in the old journal files. Only once it
-//    is durable may those files that it does not need be reused.
+// 1. Fsync the directories of the checkpoint and the journal files, whose names the previous process relied on.
+// 2. Read the checkpoint and the journal, and fsync every journal file that was read, because a killed process may have left it only
+//    in the page cache. The last frame is first rewritten in place: if its failed fsync ended the previous process, the kernel may
+//    consider its pages clean and would write nothing. Nothing else has been changed so far.
+// 3. Compute the final state, and only then make the segment files match it: truncate longer ones and delete stale ones. A segment
+//    that is shorter than recorded counts as damage of its log; the log is never shortened to fit.
+// 4. Start the new generation with a checkpoint of that state. Tails stay in the old journal files. The files that the checkpoint
+//    does not need may be reused only once it is durable.
 
 import type { Identity } from '../directory/identity.ts'
 import type { LevelAge } from '../directory/level-age.ts'
@@ -45,11 +44,11 @@ const READS_PER_FILE = 16
 export interface Recovered {
   readonly state: NodeState
   readonly generation: Generation
-  /** Of the start before. */
+  /** The generation of the previous run. */
   readonly previous: Generation
   readonly nextLsn: number
   readonly slots: JournalSlots
-  /** What segment files lack, by the log's incarnation. */
+  /** The ranges missing from segment files, by log incarnation. */
   readonly damaged: ReadonlyMap<number, readonly SegmentDamage[]>
 }
 
@@ -58,11 +57,11 @@ interface FoundSlot {
   readonly file: DiskFile
   readonly bytes: number
   readonly head: SlotHead | undefined
-  /** Nothing was ever written to its first sector but the zeros. */
+  /** True if the file's first sector is still all zeros. */
   readonly unused: boolean
 }
 
-/** `level`: the directory's feature level. */
+/** `level` is the directory's feature level. */
 export async function recover(env: StoreEnv, options: StoreOptions, level: number): Promise<Recovered> {
   try {
     return await recoverWhole(env, options, level)
@@ -119,7 +118,10 @@ async function recoverWhole(env: StoreEnv, options: StoreOptions, level: number)
   return { state, generation, previous: cursor.generation, nextLsn, slots, damaged }
 }
 
-/** Damage of the journal or the checkpoint: everything may be lost, so nothing is started. `known`: as far as it was read. */
+/**
+ * Turns format errors in `body` into JournalDamage, which stops the startup because anything may be lost. `known` is the state read
+ * so far.
+ */
 async function refusing<T>(what: string, known: NodeState | undefined, body: () => Promise<T>): Promise<T> {
   try {
     return await body()
@@ -170,7 +172,7 @@ async function replay(
   return replayJournal(used, cursor, apply, Math.ceil(journalFileBytes / READS_PER_FILE))
 }
 
-/** With the file's head where the frame is its first: the two were written together. */
+/** Rewrites the frame in place. A file's first frame is rewritten with the file header, because the two were written together. */
 async function rewrite(frame: ReadFrame, found: readonly FoundSlot[]): Promise<void> {
   const slot = found.find(({ head }) => head?.sequence === frame.sequence)
   assert(slot !== undefined, 'the file of a frame just read')
@@ -184,7 +186,7 @@ function isOfCursor(head: SlotHead, { cursor }: Checkpoint): boolean {
   return sameGeneration(head.generation, cursor.generation) && head.sequence >= cursor.sequence
 }
 
-/** A file that was not finished when the process died is too short to be of use; recovery relies on none of it. */
+/** Sorts the found files into live and spare slots. Deletes those left too short by a crash, on which recovery never relies. */
 async function adopt(
   slots: JournalSlots,
   found: readonly FoundSlot[],
@@ -215,7 +217,7 @@ async function openGeneration(
     readonly generation: Generation
     readonly nextLsn: number
     readonly nextSequence: number
-    /** Names of journal files that were not needed before this start either. */
+    /** The names of the journal files that the previous checkpoint does not need either. */
     readonly idle: ReadonlySet<string>
   },
 ): Promise<void> {
@@ -228,14 +230,14 @@ async function openGeneration(
       return
     } catch (error) {
       if (!isDiskError(error, 'ENOSPC')) throw error
-      // A file that neither this state nor the previous checkpoint needs makes room.
+      // Free disk space by deleting a file that neither this state nor the previous checkpoint needs.
       if (await slots.giveUpSpare((name) => start.idle.has(name))) continue
       throw new StoreError('storage-full', `not enough disk space for a checkpoint in ${options.directory}`)
     }
   }
 }
 
-/** At least an active file and the reserve. On a full disk the store opens without them, refusing appends. */
+/** Creates spares for the active file and the reserve. On a full disk the store opens without them, and rejects appends. */
 async function addSpares(env: StoreEnv, slots: JournalSlots): Promise<void> {
   try {
     while (slots.spares < SPARES_MIN) {
@@ -247,7 +249,7 @@ async function addSpares(env: StoreEnv, slots: JournalSlots): Promise<void> {
   }
 }
 
-/** What was found, or made, where the data is. */
+/** Everything that opening a data directory found or created. */
 export interface OpenedDirectory {
   readonly identity: Identity
   readonly replacedDirectories: ReplacedDirectories

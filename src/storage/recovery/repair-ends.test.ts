@@ -1,4 +1,4 @@
-// A repair that nobody continues leaves nothing behind: no open file, no half of a segment on the disk.
+// Tests that an abandoned repair leaves neither an open file nor a partial segment behind.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -18,7 +18,7 @@ const WAYS: Readonly<Record<string, (store: Store, log: StoredLog) => void>> = {
 }
 
 for (const [what, happens] of Object.entries(WAYS)) {
-  test(`nothing stays of a repair where ${what}`, async () => {
+  test(`a repair leaves nothing behind if ${what}`, async () => {
     const world = new World()
     const first = await world.open({ tailCacheBytes: 1 })
     const created = create(first)

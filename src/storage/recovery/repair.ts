@@ -1,6 +1,6 @@
-// Puts batches that were fetched from the leader in the place of damaged ones (law R5): the segment is written anew from
-// its good bytes and those, and replaced under a journal record (law R3). The log goes on meanwhile; where a change of the
-// log overtakes a repair, the repair begins anew.
+// Replaces damaged batches with batches fetched from the leader (law R5). The segment is rewritten from its intact bytes and the
+// fetched ones, and swapped in under a journal record (law R3). The log stays usable meanwhile. A conflicting log change restarts the
+// repair.
 
 import { assert } from '../../base/assert.ts'
 import { crc32c } from '../../base/crc32c.ts'
@@ -17,7 +17,7 @@ import { StoreError } from '../store.ts'
 
 interface Job {
   readonly damage: SegmentDamage
-  /** As it was when the job began. */
+  /** A copy of the segment's state from when the job began. */
   readonly segment: SegmentState
   readonly rewrite: SegmentRewrite
   /** Where the next batch must begin. */
@@ -32,14 +32,14 @@ export class Repairs {
   readonly #admit: (bytes: number) => void
   readonly #jobs = new Map<Log, Job>()
   readonly #running = new Map<Log, Promise<Offset>>()
-  /** Of jobs that were given up. */
+  /** The running cleanups of abandoned jobs. */
   readonly #closing = new Set<Promise<void>>()
   #closed = false
 
   constructor(deps: {
     readonly disk: Disk
     readonly ensureDirectory: (directory: string) => Promise<void>
-    /** Throws StoreError `storage-full` unless so many more bytes may be written. */
+    /** Throws StoreError `storage-full` if there is no space for `bytes` more. */
     readonly admit: (bytes: number) => void
   }) {
     this.#admit = deps.admit
@@ -59,21 +59,21 @@ export class Repairs {
     return running
   }
 
-  /** The log was cut, begun anew or dropped, or its start moved: nobody goes on with the repair of what is gone. */
+  /** Abandons the log's repair if a truncation, install, drop or log start change has made it obsolete. */
   changed(log: Log): void {
     const job = this.#jobs.get(log)
     if (job === undefined || this.#running.has(log)) return
     if (!log.lifecycle.isDropped && log.damages.first === job.damage) return
     const closing = this.#abandon(log)
       .catch((error: unknown) => {
-        // What is left of it goes at the next start.
+        // Ignore disk errors, because the next startup deletes any leftover file.
         if (!(error instanceof DiskError)) throw error
       })
       .finally(() => this.#closing.delete(closing))
     this.#closing.add(closing)
   }
 
-  /** Those that were begun come to their end; nothing is left open. */
+  /** Waits for running calls, then abandons all jobs and closes their files. */
   async close(): Promise<void> {
     this.#closed = true
     await Promise.allSettled(this.#running.values())
@@ -117,9 +117,9 @@ export class Repairs {
     if (known?.damage === damage && known.next === from) return known
     await this.#abandon(log)
     const segment = log.state.segments.find((one) => one.baseOffset === damage.segment)
-    // A truncation that is under way may have taken it.
+    // A pending truncation may have removed the segment.
     if (segment === undefined) return undefined
-    // The leader may have nothing below its log start any more: what lies below the local start is not missed.
+    // The leader may no longer have data below its log start. A gap below the local start offset is harmless, so a filler covers it.
     const filled = from > damage.from && from <= log.localStart && from < damage.to
     assert(from === damage.from || filled, () => `repair from ${from}, the damage is at ${damage.from}`)
     await this.#ensureDirectory(log.path)
@@ -178,7 +178,7 @@ export class Repairs {
   }
 }
 
-/** The leader's compaction may have put one filler where the damage ends and on: it stands for less here. */
+/** Trims a trailing filler batch to end at `to`, because the leader's compaction may have made one that extends past the damage. */
 function upTo(
   to: Offset,
   batches: Uint8Array,
@@ -194,7 +194,7 @@ function upTo(
   return { bytes, summary: [...summary.slice(0, -1), { ...last, lastOffset: asOffset(to - 1) }] }
 }
 
-/** They continue the job, stay in the damage, and are what the log says they must be. */
+/** Checks that the batches continue the job, stay within the damaged range, and have valid CRCs and leader epochs. */
 function checkBatches(log: Log, job: Job, batches: Uint8Array, summary: readonly BatchSummary[]): void {
   let { next } = job
   let at = 0

@@ -1,8 +1,7 @@
-// What becomes of a data directory whose journal or checkpoint is damaged, where its groups can heal it (law R5). Which votes
-// were given and what was acknowledged after the damage is not known, nor whether more groups were created; so nothing of it
-// counts any more. The directory keeps its identity (law R6), its contents are set aside for people to look at, and it begins
-// anew, empty, under a mark that is durable before anything else: while it is there, every replica of it is a suspect, also
-// one that it does not know yet.
+// Resets a data directory whose journal or checkpoint is damaged, if its Raft groups can restore it (law R5). The votes,
+// acknowledgements and group creations after the damage are unknown, so none of its contents can be trusted. The directory keeps its
+// identity (law R6), its contents are set aside for inspection, and it restarts empty. A marker file is made durable first. While
+// that exists, every replica in the directory is suspect, including replicas that the node does not know yet.
 
 import { crc32c } from '../../base/crc32c.ts'
 import { CHECKPOINT_FILE } from '../journal/checkpoint.ts'
@@ -16,34 +15,34 @@ const FORMAT = 'chronik-suspect'
 const VERSION = 1
 const SET_ASIDE = ['journal', 'logs', CHECKPOINT_FILE] as const
 
-/** `setting-aside`: what is there does not count; `begun`: what is there was written under the mark. */
+/** `setting-aside`: the directory's contents are invalid. `begun`: they were written after the marker. */
 type Stage = 'setting-aside' | 'begun'
 
-/** True while every replica of the directory is a suspect. Finishes what an earlier start began. */
+/** Whether every replica in the directory is suspect. Also finishes a reset that an earlier startup began. */
 export async function isSuspect(env: StoreEnv, directory: string): Promise<boolean> {
   const stage = await readStage(env, directory)
   if (stage === 'setting-aside') await setAside(env, directory)
   return stage !== undefined
 }
 
-/** Durable when it resolves: the directory is empty, and suspect. */
+/** Empties the directory and marks it as suspect. Durable when it resolves. */
 export async function beginAnew(env: StoreEnv, directory: string, damage: string): Promise<void> {
   await writeStage(env, directory, 'setting-aside')
   await setAside(env, directory, damage)
 }
 
-/** The directory is new, in the place of one that was lost: all replicas of it will be suspects. Durable when it resolves. */
+/** Marks a new directory that replaces a lost one, so that all of its replicas are suspect. Durable when it resolves. */
 export function beginAsSuspect(env: StoreEnv, directory: string): Promise<void> {
   return writeStage(env, directory, 'begun')
 }
 
-/** The mark goes, durably: every group that the directory had a replica of is there again. */
+/** Durably removes the suspect marker. Call it once every Raft group that had a replica here has one again. */
 export async function endSuspicion(env: Pick<StoreEnv, 'disk'>, directory: string): Promise<void> {
   await unlinkIfThere(env.disk, `${directory}/${SUSPECT_FILE}`)
   await env.disk.syncDirectory(directory)
 }
 
-/** Interrupted anywhere, it is done again from the start: each time into a folder of its own. */
+/** Moves the contents to a new `damaged.N` folder and reformats. If interrupted, it is simply repeated with another folder. */
 async function setAside(env: StoreEnv, directory: string, damage?: string): Promise<void> {
   const { disk } = env
   const names = new Set((await disk.list(directory)).map(({ name }) => name))

@@ -1,4 +1,4 @@
-// Walks the batches of a segment file by their headers, reading no more than it must.
+// Scans the batches of a segment file by their headers, reading as little as possible.
 
 import { asOffset, type Offset } from '../../base/brand.ts'
 import type { DiskFile } from '../../env/disk.ts'
@@ -17,7 +17,7 @@ import { StoreError } from '../store.ts'
 
 const BLOCK_BYTES = 64 * 1024
 
-/** The header at `at` of `bytes`, plausible for a batch at file position `position` that must not end beyond `end`. */
+/** Parses the batch header at `at`. Throws StoreError `corrupt` unless it is plausible for a batch between `position` and `end`. */
 export function checkedSummary(
   bytes: Uint8Array,
   at: number,
@@ -25,7 +25,7 @@ export function checkedSummary(
     readonly position: number
     readonly end: number
     readonly offsetMin: number
-    /** The offset that comes next in the log, where it is known: base offsets lie outside a batch's CRC. */
+    /** The expected base offset, if known. It must be checked here, because a batch's CRC does not cover it. */
     readonly baseOffset?: number | undefined
   },
 ): BatchSummary {
@@ -47,8 +47,8 @@ export function checkedSummary(
 }
 
 /**
- * Calls `onBatch` for each batch from file position `from` up to `end`, until it returns false. Throws StoreError
- * `corrupt` on bytes that can't be a batch, or not the next one: nothing is compacted, so offsets follow one another.
+ * Calls `onBatch` for each batch from file position `from` up to `end`, until it returns false. Throws StoreError `corrupt` on an
+ * invalid batch or an offset gap. Offsets are always contiguous, because compaction leaves filler batches.
  */
 export async function scanBatches(
   file: Pick<DiskFile, 'read'>,

@@ -1,11 +1,11 @@
-// Descriptors of segment and index files, in a bounded LRU: nothing stays open per partition.
+// A bounded LRU cache of file descriptors for segment and index files, so that no partition keeps files open permanently.
 
 import type { Disk, DiskFile } from '../../env/disk.ts'
 
 interface Entry {
   readonly file: Promise<DiskFile>
   users: number
-  /** Out of the cache; closed when the last user is done. */
+  /** True if the entry was removed from the cache. Its file is closed when the last user is done. */
   forgotten: boolean
 }
 
@@ -24,18 +24,18 @@ export class FileCache {
     return this.#entries.size
   }
 
-  /** Runs `body` on the file, which must exist, open for reading and writing. */
+  /** Runs `body` on an existing file, opened for reading and writing. */
   async use<T>(path: string, body: (file: DiskFile) => Promise<T>): Promise<T> {
     return this.#with(path, () => this.#disk.open(path, 'write'), body)
   }
 
-  /** Runs `body` on the new, empty file; what was there under that name is gone. */
+  /** Creates the file and runs `body` on it, first dropping any cached descriptor for that path. */
   async create<T>(path: string, body: (file: DiskFile) => Promise<T>): Promise<T> {
     await this.forget(path)
     return this.#with(path, () => this.#disk.open(path, 'create'), body)
   }
 
-  /** Closes the file once nobody uses it; to be called before it is unlinked. */
+  /** Closes the file once it is no longer in use. Call this before unlinking it. */
   async forget(path: string): Promise<void> {
     const entry = this.#entries.get(path)
     if (entry === undefined) return
@@ -88,7 +88,7 @@ export class FileCache {
     }
   }
 
-  /** Of those that nobody uses. */
+  /** Returns the least recently used entry that is not in use. */
   #leastRecentlyUsed(): [string, Entry] | undefined {
     for (const candidate of this.#entries) if (candidate[1].users === 0) return candidate
     return undefined

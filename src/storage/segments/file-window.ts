@@ -1,4 +1,4 @@
-// Reads files piece by piece into one reused buffer. For a whole file, the page faults of a new buffer cost more than the read.
+// Reads files through one reused buffer, because the page faults of a new whole-file buffer would cost more than the read.
 
 import type { DiskFile } from '../../env/disk.ts'
 

@@ -9,7 +9,7 @@ import type { Offset } from '../../base/brand.ts'
 import type { Mark, ReplaceOp } from '../log/log-op.ts'
 import type { Extent } from './segment-writer.ts'
 
-/** The changes to files that journaled records call for. */
+/** The file changes that journaled records require. */
 export interface Cleanup {
   /** The base offsets of the segments to delete. */
   readonly remove: Set<Offset>
@@ -18,7 +18,7 @@ export interface Cleanup {
   swap: ReplaceOp | undefined
 }
 
-/** Segment writes that are synced and wait for their extent records. */
+/** Segment writes that are fsynced, and whose extent records are not journaled yet. */
 export interface Written {
   readonly extents: readonly Extent[]
   /** The last append of a direct write; undefined for a writeback. */
@@ -88,7 +88,7 @@ export class FileWork {
     this.#isRollWanted = false
   }
 
-  /** Appends of any size go to the journal, because a direct write failed with ENOSPC. */
+  /** True if appends of any size go through the journal, because a direct write failed with ENOSPC. */
   get isJournalOnly(): boolean {
     return this.#isJournalOnly
   }
@@ -101,7 +101,7 @@ export class FileWork {
     this.#isJournalOnly = false
   }
 
-  /** Begins the look-up of a truncation's file position. False if one is running. */
+  /** Starts the lookup of a truncation's file position. Returns false if one is already running. */
   beginResolvingCut(): boolean {
     if (this.#isResolvingCut) return false
     this.#isResolvingCut = true
@@ -130,13 +130,13 @@ export class FileWork {
     this.#planned().cut = base
   }
 
-  /** The revision of a file that is to replace this segment. No two attempts get the same one. */
+  /** Returns a unique revision for a file that is to replace this segment. */
   nextRevision(segment: { readonly revision: number }): number {
     this.#revision = Math.max(this.#revision, segment.revision) + 1
     return this.#revision
   }
 
-  /** The replacement is journaled; its file is in place after `endSwap`. */
+  /** Records a journaled replacement. Its file is in place after `endSwap`. */
   planSwap(base: Offset, op: ReplaceOp): void {
     this.#planned().swap = op
     this.#swap = { base, done: Promise.withResolvers() }

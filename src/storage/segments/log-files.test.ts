@@ -1,4 +1,4 @@
-// When a segment's index files count as whole: only if nothing happened to the segment while they were made durable.
+// Tests that a segment's index counts as complete only if the segment did not change while the index was being fsynced.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -90,11 +90,11 @@ async function oneSegment(world: World) {
   return { log, logFiles, segment }
 }
 
-test('an index counts as whole unless its segment grew, or the log was cut, meanwhile', async () => {
+test('an index counts as complete unless its segment grew or the log was truncated meanwhile', async () => {
   const cases: readonly (readonly [(log: Log, segment: SegmentState) => void, boolean])[] = [
     [() => {}, true],
     [(_, segment) => (segment.bytes += 100), false],
-    // And grew again to what it was.
+    // Simulates a truncation after which the segment grew back to its old size.
     [(log) => log.restartReads(), false],
   ]
   for (const [meanwhile, whole] of cases) {

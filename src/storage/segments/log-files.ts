@@ -1,5 +1,5 @@
-// Everything that touches the segment files of a running store: direct writes, writeback of journaled tails, the files
-// that truncations, log starts and drops leave behind. One task at a time per log (`file-work.ts`).
+// All writes to the segment files of a running store: direct writes, writeback of journaled tails, and cleanup after truncations, log
+// start changes and drops. Each log runs one task at a time (`file-work.ts`).
 
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
@@ -23,9 +23,9 @@ import { extentOf, planParts, type SegmentPart, type SegmentWriter, type Extent 
 export interface LogFilesHooks {
   wake(log: Log): void
   unqueued(bytes: number): void
-  /** The file system refused a write for want of space. */
+  /** Called when a write fails with ENOSPC. */
   noteFull(): void
-  /** Bytes were written to segments. */
+  /** Called after bytes are written to segments. */
   wrote(bytes: number): void
   durableLsn(): number
 }
@@ -68,7 +68,7 @@ export class LogFiles {
     this.#hooks = deps.hooks
   }
 
-  /** Large appends: to the segment first, with what of the log is only in the journal; then their extents are journaled. */
+  /** Writes large appends directly to the segment, together with the log's journaled tail. Their extents are journaled afterwards. */
   writeDirect(log: Log, appends: readonly AppendOp[]): void {
     const pieces = [...log.state.tail, ...appends.map((op) => op.piece)]
     void this.#task(log, 'direct', async () => {
@@ -86,12 +86,12 @@ export class LogFiles {
   /** Whether `writeBack` may start now. */
   canWriteBack(log: Log): boolean {
     if (log.files.isBusy || log.lifecycle.isDropped) return false
-    // What was written last is still in the tail until its extents are journaled.
+    // The last write's data stays in the tail until its extents are journaled, and must not be written twice.
     if (log.files.written !== undefined) return false
     return log.state.tail.length > 0 && log.files.barrierLsn <= this.#hooks.durableLsn()
   }
 
-  /** Writes what is in the journal only to the log's segments. Resolves when the extents wait for the journal. */
+  /** Writes the journaled tail to the log's segments. Resolves once the extents are queued for the journal. */
   writeBack(log: Log): Promise<void> {
     const pieces = log.state.tail.slice()
     return this.#task(log, 'background', async () => {
@@ -100,7 +100,7 @@ export class LogFiles {
     })
   }
 
-  /** Looks up where in its segment file a truncation cuts. */
+  /** Looks up the byte position of a truncation in its segment file. */
   resolveCut(log: Log, op: TruncateOp): void {
     const { offset } = op.to
     const segment = log.state.segments.find((s) => s.baseOffset < offset && s.endOffset > offset)
@@ -116,8 +116,8 @@ export class LogFiles {
   }
 
   /**
-   * A truncation, log start or drop is durable: the files follow. `otherWrites` resolves once no snapshot or aborted index is being
-   * written to the log's folder. Such a write would fail if the folder were removed under it, or would leave the folder behind.
+   * Applies a durable truncation, log start change or drop to the files. `otherWrites` resolves once no snapshot or aborted index is
+   * being written to the log's folder. Such a write would fail if the folder were removed under it, or would leave the folder behind.
    */
   mayFollow(log: Log, otherWrites: () => Promise<unknown>): void {
     if (!this.#state.logs.has(log.incarnation)) {
@@ -136,7 +136,7 @@ export class LogFiles {
     while (this.#running.size > 0) await Promise.all(this.#running)
   }
 
-  /** Of a dropped incarnation. What is left of it after a crash goes at the next start. */
+  /** Deletes a dropped log's folder. After a crash, the next startup deletes whatever is left. */
   async #removeFolder(directory: string): Promise<void> {
     const path = `${this.#logsDirectory}/${directory}`
     this.#writer.forgetDirectory(path)
@@ -155,10 +155,10 @@ export class LogFiles {
     }
   }
 
-  /** Undefined if the disk is full. */
+  /** Writes the pieces to segments and returns their extents, or undefined if the disk is full. */
   async #write(log: Log, pieces: readonly Piece[]): Promise<Extent[] | undefined> {
     const last = log.state.segments.at(-1)
-    // A damaged segment gets no more: it is to be written anew as it is.
+    // A damaged segment takes no more appends, so that it stays unchanged until it is repaired.
     const open = last !== undefined && last.rolled !== true && log.damages.ofSegment(last.baseOffset) === undefined
     const parts = planParts(open ? last : undefined, pieces, log.config)
     for (const { segment, position } of parts) {
@@ -179,7 +179,7 @@ export class LogFiles {
     this.syncs += parts.length
     for (const part of parts) {
       this.#hooks.wrote(part.bytes)
-      // `flatMap` takes many times as long.
+      // Use loops, because `flatMap` is many times slower.
       const batches = []
       for (const data of adjoined(part.pieces)) for (const batch of summarizeBatches(data)) batches.push(batch)
       const segment = indexed(log, { baseOffset: part.segment, bytes: part.position + part.bytes })
@@ -203,7 +203,7 @@ export class LogFiles {
     }
   }
 
-  /** Makes the index files of a segment that ends at `bytes` durable, so that the next start may believe them. */
+  /** Makes the index files of a segment that ends at `bytes` durable, so that the next startup can trust them. */
   async sealIndex(
     log: Log,
     seal: { readonly base: Offset; readonly bytes: number; readonly scan: boolean },
@@ -213,7 +213,7 @@ export class LogFiles {
     const wanted = indexed(log, { baseOffset: base, bytes })
     await this.#indexing(wanted, async () => {
       if (!(await this.#indexes.seal(wanted, { scan }))) return
-      // A seal can be faster than the journal, and the log's state knows the segment's end only from its last extent.
+      // Wait for the extents: the seal can finish before they are journaled, and only they tell the log's state where the segment ends.
       log.files.afterExtents(() => {
         const segment = log.state.segments.find((s) => s.baseOffset === base)
         if (segment === undefined || segment.bytes !== bytes) return
@@ -222,7 +222,7 @@ export class LogFiles {
     })
   }
 
-  /** Background work on an index may fail, also because the segment is deleted meanwhile. Reads then scan the segment. */
+  /** Runs background index work and logs its failure, for example if the segment is deleted meanwhile. Reads then scan the segment. */
   async #indexing({ directory, base }: IndexedSegment, work: () => Promise<void>): Promise<void> {
     try {
       await work()
@@ -247,11 +247,11 @@ export class LogFiles {
       await this.#indexes.cut(log.path, segment.baseOffset, segment.bytes)
     } catch (error) {
       if (!isDiskError(error, 'ENOENT')) throw error
-      // What is missing is known as damage, and need not be cut.
+      // A missing file is already recorded as damage, and needs no truncation.
     }
   }
 
-  /** A reader that was under way may open it again before it is gone: left open, it would keep its place on the disk. */
+  /** Closes the file both before and after unlinking it, because a concurrent reader may reopen it, which would pin its disk space. */
   async #removeFile(path: string): Promise<void> {
     await this.#files.forget(path)
     await unlinkIfThere(this.#disk, path)
@@ -259,8 +259,8 @@ export class LogFiles {
   }
 
   /**
-   * The record is durable: the new file takes its place. Whoever read the old one meanwhile reads again, also who is through
-   * before this is: what does not fit the old segment is no damage.
+   * Renames the new file into place, once its record is durable. Reads that overlap any part of the swap restart, so that bytes that
+   * don't match the old segment are not mistaken for damage.
    */
   async #swap(log: Log, op: ReplaceOp): Promise<void> {
     log.restartReads()
@@ -271,14 +271,14 @@ export class LogFiles {
     await this.#files.forget(path)
     await this.#indexes.remove(log.path, base)
     for (const { baseOffset } of op.replaced) log.damages.healed(baseOffset)
-    // Above a truncation or an install that waits for this swap, memory has other batches than the file, and nothing else has them.
+    // Keep the batches above a pending truncation or install. They differ from the file's, and exist only in memory.
     log.tail.forget(asOffset(Math.min(op.replaced.at(-1)!.endOffset, log.cleanBelow)))
     log.restartReads()
     log.files.endSwap()
     op.done(true)
   }
 
-  /** Runs alone on the log's files; the log is woken afterwards. */
+  /** Runs `body` with exclusive access to the log's files, and wakes the log afterwards. */
   #task(log: Log, kind: 'direct' | 'background', body: () => Promise<Written | undefined>): Promise<void> {
     log.files.beginTask(kind)
     return this.#run(async () => {
@@ -287,7 +287,7 @@ export class LogFiles {
     })
   }
 
-  /** Whatever fails here is neither a full disk nor an index: the files can't be trusted any more. */
+  /** Any error here is fatal. Full disks and index errors are handled earlier, so it means that the files can't be trusted. */
   #run(body: () => Promise<void>): Promise<void> {
     const running = body()
       .catch((error: unknown) => this.#host.fatal('a segment file could not be written', error))

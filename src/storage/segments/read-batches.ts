@@ -1,4 +1,4 @@
-// Reads whole batches from a segment file, in one trip to the disk where it is known in which place they begin.
+// Reads whole batches from a segment file, with a single disk read if their position is known.
 
 import { crc32c } from '../../base/crc32c.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
@@ -13,7 +13,7 @@ import { StoreError, type ReadRequest, type StoredBytes } from '../store.ts'
 const READ_BYTES_MIN = 64 * 1024
 const READ_BYTES_MAX = 8 * 1024 * 1024
 
-/** Where a reader that went through a log in order continues. */
+/** The offset and file position at which a sequential reader will continue. */
 export interface ReadHint {
   readonly segment: Offset
   readonly offset: Offset
@@ -25,14 +25,14 @@ export interface FileRead {
   readonly hint: ReadHint
 }
 
-/** The first batch that is wanted. `bytes`: of it alone; 0 where that is not known. */
+/** The first batch to read. `bytes` is its size, or 0 if unknown. */
 interface First {
   readonly position: number
   readonly baseOffset: Offset
   readonly bytes: number
 }
 
-/** From the batch that holds `request.from` on; `start` is at it or before it. */
+/** Reads from the batch that holds `request.from`. `start` must be at or before that batch. */
 export async function readBatches(
   file: Pick<DiskFile, 'read'>,
   segment: IndexedSegment,
@@ -91,7 +91,7 @@ async function findFirst(
   return first
 }
 
-/** The whole, checked batches at the start of `buffer` that belong into the answer. */
+/** Returns the complete, verified batches at the start of `buffer` that the request covers. */
 function collect(
   buffer: Uint8Array,
   segment: IndexedSegment,
@@ -102,7 +102,7 @@ function collect(
   let next = request.from
   let { baseOffset } = at
   while (bytes + BATCH_HEADER_BYTES <= buffer.length) {
-    // What lies above is not asked for, and may be bad.
+    // Don't parse beyond the requested range, where the bytes may be corrupt.
     if (bytes > 0 && next >= request.below) break
     const position = at.position + bytes
     const where = { position, end: segment.bytes, offsetMin: segment.base, baseOffset }

@@ -1,5 +1,5 @@
-// Law R10: sealed segments written anew for compaction take the place of the old ones as a whole or not at all, while the log
-// goes on; every offset stays in some batch.
+// Tests law R10: segments rewritten by compaction replace the old ones atomically while the log is in use, and every offset stays
+// covered by a batch.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -35,7 +35,7 @@ async function begun(world: World, log: StoredLog, from: number, to: number): Pr
 
 const bases = (log: StoredLog): number[] => log.segments().map(({ baseOffset }) => baseOffset)
 
-test('several sealed segments become one, durable when told, and reads go on', async () => {
+test('several sealed segments are durably merged into one while reads continue', async () => {
   const world = new World()
   const { log, sent } = await sixSegments(world)
   const rewriter = await begun(world, log, 1, 4)
@@ -58,7 +58,7 @@ test('several sealed segments become one, durable when told, and reads go on', a
   assert.deepEqual(bases(again), [0, 1, 4, 5])
   assert.deepEqual(await world.read(again), all)
   assert.equal(again.tombstonesRemovedBelow, 4)
-  // And from the checkpoint.
+  // Also recover from the checkpoint.
   await world.do(reopened.close())
   world.host.kill()
   assert.equal(found(await world.open()).tombstonesRemovedBelow, 4)
@@ -73,7 +73,7 @@ test('several sealed segments become one, durable when told, and reads go on', a
 const below = (log: StoredLog): { readonly below: Offset } => ({ below: log.end.offset })
 
 for (const how of ['kill', 'cut'] as const) {
-  test(`a rewrite is there as a whole or not at all, ${how} at any step`, async () => {
+  test(`a rewrite is atomic, ${how} at any step`, async () => {
     let finished = 0
     for (let step = 0; finished === 0; step++) {
       const world = new World(step)
@@ -88,7 +88,7 @@ for (const how of ['kill', 'cut'] as const) {
       const working = async (): Promise<void> => {
         const rewriter = await log.rewriteSegments(range(0, 3))
         await rewriter?.write(Buffer.concat([filler(0, 1), sent[2]!]))
-        // Meanwhile the log goes on.
+        // The log keeps taking appends meanwhile.
         append(log, LARGE)
         await rewriter?.commit({ tombstonesRemovedBelow: asOffset(2) })
         done = true
@@ -113,7 +113,7 @@ for (const how of ['kill', 'cut'] as const) {
   })
 }
 
-test('what can not be rewritten now is refused: active, unaligned, damaged', async () => {
+test('a rewrite of an active, unaligned or damaged range is rejected', async () => {
   const world = new World()
   const { log } = await sixSegments(world)
   for (const [from, to] of [
@@ -140,7 +140,7 @@ test('segments that are not durable yet are not rewritten', async () => {
   assert.equal(await world.do(log.rewriteSegments(range(0, 4))), undefined)
 })
 
-test('a rewrite that the log overtook changes nothing', async () => {
+test('a rewrite has no effect if its segments changed meanwhile', async () => {
   for (const change of ['truncate', 'log-start', 'install', 'rewrite', 'drop'] as const) {
     const world = new World()
     const { store, log, sent } = await sixSegments(world)
@@ -180,7 +180,7 @@ test('a rewrite that the log overtook changes nothing', async () => {
   }
 })
 
-test('a truncation right behind a rewrite finds its place in the new file', async () => {
+test('a truncation right after a rewrite finds its position in the new file', async () => {
   for (const together of [true, false]) {
     const world = new World()
     const { log, sent } = await sixSegments(world)
@@ -201,7 +201,7 @@ test('a truncation right behind a rewrite finds its place in the new file', asyn
   }
 })
 
-test('a read from inside a filler begins there, for a follower that ends there', async () => {
+test('a read from inside a filler returns a filler that starts there, for a follower that ends there', async () => {
   const world = new World()
   const { log, sent } = await sixSegments(world)
   const rewriter = await begun(world, log, 0, 4)
@@ -238,7 +238,7 @@ test('damage may end inside a filler of the leader', async () => {
   assert.deepEqual(Buffer.concat(read.chunks), Buffer.from(filler(2, 2)))
 })
 
-test('a rewrite must be of the log: its offsets, all of them, and its epochs', async () => {
+test('a rewrite must cover exactly the offsets of its segments, with the same epochs', async () => {
   const world = new World()
   const { log, sent } = await sixSegments(world)
   const attempt = async (batches: Uint8Array): Promise<void> => {
@@ -258,7 +258,7 @@ test('a rewrite must be of the log: its offsets, all of them, and its epochs', a
   assert.ok(!world.host.files.files().some(({ path }) => path.endsWith('.swap')))
 })
 
-test('no batch of a rewrite reaches from one epoch into the next', async () => {
+test('no batch of a rewrite may span two epochs', async () => {
   const world = new World()
   const { log, store } = await sixSegments(world)
   log.startEpoch(asLeaderEpoch(2))
@@ -269,7 +269,7 @@ test('no batch of a rewrite reaches from one epoch into the next', async () => {
   await world.do(rewriter.abandon())
 })
 
-test('a full disk, and the end of the store, end a rewrite; the segments stay', async () => {
+test('a full disk or closing the store aborts a rewrite, and leaves the segments unchanged', async () => {
   const world = new World()
   const { store, log, sent } = await sixSegments(world)
   const { files } = world.host

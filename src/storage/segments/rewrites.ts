@@ -1,6 +1,6 @@
-// Writes sealed segments anew, for compaction (law R10): only bytes that are committed and durable, several segments as one if
-// one likes, under a journal record (see `segment-rewrite.ts`). The log's offsets stay without gaps: every offset of the
-// segments lies in one batch of what takes their place.
+// Rewrites sealed segments for compaction (law R10). Only committed, durable data is rewritten. Several segments may be merged into
+// one, which is swapped in under a journal record (see `segment-rewrite.ts`). Offsets stay contiguous: each is covered by a batch of
+// the new file.
 
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
@@ -17,7 +17,7 @@ export class Rewrites {
   readonly #open = new Set<Rewriter>()
   #closed = false
 
-  /** `admit` throws StoreError `storage-full` unless so many more bytes may be written. */
+  /** `admit` throws StoreError `storage-full` if there is no space for that many more bytes. */
   constructor(disk: Disk, admit: (bytes: number) => void) {
     this.#admit = admit
     this.#disk = disk
@@ -49,7 +49,7 @@ export class Rewrites {
   }
 }
 
-/** Whole segments of the log from the one end of the range to the other, none active and none damaged; or none at all. */
+/** Returns copies of the segments that exactly cover the range, or none if it is unaligned, or if any of them is active or damaged. */
 function sealedSegments(log: Log, { from, to }: SegmentRange): SegmentState[] {
   const { segments } = log.state
   const first = segments.findIndex((segment) => segment.baseOffset === from)
@@ -71,7 +71,7 @@ class Rewriter implements SegmentRewriter {
   #next: Offset
   #maxTimestampMs = -1
   #state: 'open' | 'done' = 'open'
-  /** One call after the other. */
+  /** Serializes calls. */
   #last: Promise<unknown> = Promise.resolve()
 
   constructor(
@@ -152,7 +152,7 @@ class Rewriter implements SegmentRewriter {
   }
 }
 
-/** A disk that takes no more is no reason to stop: the segments stay as they are. */
+/** Turns disk errors into StoreError. They are not fatal here, because the original segments are unchanged. */
 async function refusing<T>(log: Log, body: () => Promise<T>): Promise<T> {
   try {
     return await body()

@@ -8,18 +8,18 @@ export type SegmentFileKind = 'log' | 'index' | 'timeindex'
 export const segmentFile = (directory: string, base: Offset, kind: SegmentFileKind): string =>
   `${directory}/${String(base).padStart(20, '0')}.${kind}`
 
-/** A segment's file written anew, until it takes the place of the old one. */
+/** The path of a rewritten segment file, until it replaces the old one. */
 export const swapFile = (directory: string, base: Offset, revision: number): string =>
   `${directory}/${String(base).padStart(20, '0')}.${revision}.swap`
 
-/** Undefined for names that are not such a file's. */
+/** Returns undefined if the name is not that of a swap file. */
 export function parseSwapFile(name: string): { readonly base: Offset; readonly revision: number } | undefined {
   const [, digits, revision] = /^(\d{20})\.(\d+)\.swap$/.exec(name) ?? []
   if (digits === undefined || revision === undefined) return undefined
   return { base: asOffset(Number(digits)), revision: Number(revision) }
 }
 
-/** Undefined for names that are no segment's. */
+/** Returns undefined if the name is not that of a segment or index file. */
 export function parseSegmentFile(name: string): { readonly base: Offset; readonly kind: SegmentFileKind } | undefined {
   const match = /^(\d{20})\.(log|index|timeindex)$/.exec(name)
   const [, digits, kind] = match ?? []
@@ -30,10 +30,10 @@ export function parseSegmentFile(name: string): { readonly base: Offset; readonl
 
 export const TXNINDEX_CHECKPOINT = 'txnindex.checkpoint'
 
-/** Of the aborted index, by the offset of its first marker. */
+/** The name of an aborted-transaction index file. `base` is the offset of its first marker. */
 export const txnIndexName = (base: Offset): string => `${String(base).padStart(20, '0')}.txnindex`
 
-/** Segments, indexes, swap files and snapshots, finished or not. Storage deletes no file with another name. */
+/** Whether the name is that of a segment, index, swap file or snapshot, even a temporary one. Storage deletes no other files. */
 export const isLogFile = (name: string): boolean =>
   /^\d{20}(\.(log|index|timeindex|\d+\.swap)|--?\d+\.snapshot(\.tmp)?)$/.test(name) ||
   /^(\d{20}\.txnindex|txnindex\.checkpoint)(\.tmp)?$/.test(name)

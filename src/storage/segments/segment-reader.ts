@@ -1,5 +1,5 @@
-// Reads batches back from segment files. Every batch is checked (header, order, CRC-32C) before it is given out; a bad
-// one is reported as corruption and never moves the log end (law R5).
+// Reads batches from segment files. Every batch is verified (header, order, CRC-32C) before it is returned. A bad batch is reported
+// as corruption, and never moves the log end (law R5).
 
 import type { Offset } from '../../base/brand.ts'
 import { scanBatches } from './batch-scan.ts'
@@ -25,7 +25,7 @@ export class SegmentReader {
     this.#indexes = indexes
   }
 
-  /** Whole batches from the one that holds `from`, of this segment only; none of what is damaged. */
+  /** Reads whole batches from this segment, starting with the one that holds `from`, and excluding the damaged range. */
   async read(
     segment: IndexedSegment,
     request: ReadRequest,
@@ -48,12 +48,12 @@ export class SegmentReader {
     } catch (error) {
       if (!(error instanceof StoreError) || from.position === 0) throw error
     }
-    // Where the index or the hint points there is no such batch: either is only a cache, the segment itself decides.
+    // The index or hint did not point to the expected batch. Both are only caches, so rescan the segment from its start.
     await this.#indexes.distrust(segment.directory, segment.base)
     return this.#files.use(path, (file) => readBatches(file, segment, request, { start: START, buffers }))
   }
 
-  /** As `read` of a sound segment, but it fails where the hint is wrong, and changes nothing. */
+  /** Reads an undamaged segment at the hinted position. Unlike `read`, it fails if the hint is wrong, and has no side effects. */
   readAt(segment: IndexedSegment, request: ReadRequest, hint: ReadHint): Promise<FileRead> {
     const start = { position: hint.position, baseOffset: hint.offset }
     return this.#files.use(segmentFile(segment.directory, segment.base, 'log'), (file) =>
@@ -62,8 +62,8 @@ export class SegmentReader {
   }
 
   /**
-   * The file position of the batch at `offset`, a batch border inside the segment, which ends at `end`. Where it lies in what
-   * is damaged, some position in there: what is kept of it is no more than damage, which is given as well.
+   * Returns the file position of the batch boundary at `offset`, inside a segment that ends at `end`, and any damage found. If the
+   * offset lies in the damaged range, the position is somewhere in that range, because the part that is kept is damaged anyway.
    */
   async positionOf(
     segment: IndexedSegment,
@@ -93,7 +93,7 @@ export class SegmentReader {
     return this.#positionIn(segment, offset, { from, end: bytes, base })
   }
 
-  /** What of the segment is bad, if anything is. */
+  /** Scans the segment, and returns its damaged range, if any. */
   findDamage(directory: string, segment: SuspectSegment): Promise<SegmentDamage | undefined> {
     const path = segmentFile(directory, segment.base, 'log')
     return this.#files
@@ -124,7 +124,10 @@ export class SegmentReader {
     return found
   }
 
-  /** The first batch from `from` on with a max timestamp of at least `timestampMs`; with `damage`, on that side of it where `from` is. */
+  /**
+   * Finds the first batch from `from` on whose max timestamp is at least `timestampMs`. With `damage`, searches only the side that
+   * `from` is on.
+   */
   async seekTimestamp(
     segment: IndexedSegment,
     timestampMs: number,
@@ -158,13 +161,13 @@ export class SegmentReader {
   }
 }
 
-/** Whether an error says that bytes of a segment are not as they were written, or not there. */
+/** Whether the error means that a segment's bytes are corrupt, missing or unreadable. */
 export function isDamage(error: unknown): boolean {
   if (error instanceof StoreError) return error.code === 'corrupt'
   return isDiskError(error, 'ENOENT') || isDiskError(error, 'EIO')
 }
 
-/** The part of a damaged segment that the request begins in: before or behind the damage. No index knows of either. */
+/** Narrows a request to the intact part, before or after the damage, in which it starts. The index is not used for either. */
 function goodPart(
   segment: IndexedSegment,
   damage: SegmentDamage,

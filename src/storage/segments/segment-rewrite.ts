@@ -1,6 +1,6 @@
-// A segment file written anew beside the old one: `<base>.<revision>.swap`, synced with its name before a record says that
-// it counts; only after that record is durable does it take the old one's place (law R3). The state names the revision that counts, so
-// that every other swap file is known to be garbage, left by an attempt without a record.
+// A segment file being rewritten beside the old one, as `<base>.<revision>.swap`. The file and its directory entry are fsynced before
+// the replace record is journaled, and it is renamed into place only after that record is durable (law R3). The log's state names the
+// valid revision, so any other swap file is garbage from an attempt that was never journaled.
 
 import { crc32c } from '../../base/crc32c.ts'
 import type { Offset } from '../../base/brand.ts'
@@ -28,7 +28,7 @@ export class SegmentRewrite {
     this.revision = revision
   }
 
-  /** In place of the segment at `base`, or of it and some that follow it. Fails with DiskError. */
+  /** Starts a file to replace the segment at `base`, and possibly some that follow it. Throws DiskError. */
   static async begin(
     disk: Disk,
     directory: string,
@@ -48,7 +48,7 @@ export class SegmentRewrite {
     }
   }
 
-  /** Bytes of the segment's file as it is, from `from` up to `to`. False when it has fewer. */
+  /** Copies bytes `from` up to `to` of the existing segment file. Returns false if that file is too short. */
   async copy(base: Offset, from: number, to: number): Promise<boolean> {
     if (from >= to) return true
     const source = await this.#disk.open(segmentFile(this.#directory, base, 'log'), 'read')
@@ -66,20 +66,20 @@ export class SegmentRewrite {
     }
   }
 
-  /** Durable, name and all, when it returns. */
+  /** Makes the file and its directory entry durable. */
   async finish(): Promise<void> {
     await this.#file.sync()
     await this.#close()
     await this.#disk.syncDirectory(this.#directory)
   }
 
-  /** Whatever has become of it so far, it does not count: nothing is left of it. */
+  /** Closes and deletes the file, at any stage. */
   async abandon(): Promise<void> {
     await this.#close()
     await this.remove()
   }
 
-  /** After `finish`, where it did not come to count. */
+  /** Deletes a finished file whose replacement was rejected. */
   async remove(): Promise<void> {
     await unlinkIfThere(this.#disk, this.#path)
   }

@@ -6,7 +6,7 @@ import { SMALL_LOG } from '../testing/batches.ts'
 import { append, create, found, World } from '../testing/world.ts'
 
 const CONFIG = { ...SMALL_LOG, segmentMs: 5000 }
-/** No writeback happens for another reason than a roll. */
+/** With these options, only a roll causes a writeback. */
 const OPTIONS = { idleWritebackMs: 3_600_000, writebackBytes: 1e6 }
 
 const ranges = (log: StoredLog): string[] =>

@@ -13,7 +13,7 @@ import { firstTimestampOf } from '../cache/piece.ts'
 
 interface ActiveSegment {
   readonly base: Offset
-  /** When it got its first record, by the monotonic clock. */
+  /** When the segment got its first record, on the monotonic clock. */
   openedMs: number
   timer: Timer | undefined
 }
@@ -28,7 +28,7 @@ export interface SegmentRollsDeps {
 
 export class SegmentRolls {
   readonly #deps: SegmentRollsDeps
-  /** Only logs whose active segment holds records. */
+  /** Has entries only for logs whose active segment holds records. */
   readonly #active = new Map<Log, ActiveSegment>()
   #closed = false
 
@@ -36,19 +36,19 @@ export class SegmentRolls {
     this.#deps = deps
   }
 
-  /** For a log that recovery found. */
+  /** Starts tracking a recovered log. */
   adopt(log: Log): void {
     const { segments, tail } = log.state
     const firstMs = segments.at(-1)?.firstTimestampMs ?? (tail[0] ? firstTimestampOf(tail[0]) : -1)
     this.#track(log, firstMs < 0 ? 0 : Math.max(0, this.#deps.clock.nowMs() - firstMs))
   }
 
-  /** After the log's journaled state has changed. */
+  /** Call this after the log's journaled state has changed. */
   changed(log: Log): void {
     if (activeBase(log.state) !== this.#active.get(log)?.base) this.#track(log, 0)
   }
 
-  /** After `segment.ms` has changed. */
+  /** Call this after `segment.ms` has changed. */
   reschedule(log: Log): void {
     const active = this.#active.get(log)
     if (active !== undefined) this.#schedule(log, active)
@@ -91,7 +91,7 @@ export class SegmentRolls {
     active.timer?.cancel()
     const delayMs = Math.max(this.#remainingMs(log, active), this.#deps.delayMsMin)
     active.timer = this.#deps.timers.after(Math.min(delayMs, TIMER_MS_MAX), () => {
-      // Scheduled again until the roll is done: a writeback fails on a full disk.
+      // Keep rescheduling until the roll is done, because its writeback fails on a full disk.
       this.#schedule(log, active)
       if (this.#remainingMs(log, active) <= 0) this.#roll(log)
     })

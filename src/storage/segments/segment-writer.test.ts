@@ -1,4 +1,4 @@
-// What an extent record says of the bytes in a segment.
+// Tests what an extent record says about the bytes in a segment.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,7 +8,7 @@ import { dataOf, newPiece } from '../cache/piece.ts'
 import { extentOf, planParts } from './segment-writer.ts'
 import { SMALL_LOG, testBatch } from '../testing/batches.ts'
 
-test('the CRC of an extent is that of its bytes, also where it is made of those of the batches', () => {
+test('the CRC of an extent matches its bytes, even if it is combined from the CRCs of the batches', () => {
   const sizes = [[100], [5_000], [4_000, 70_000, 30], [9_000, 9_000]]
   let baseOffset = 0
   const pieces = sizes.map((payloads) => {

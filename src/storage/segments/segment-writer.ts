@@ -1,5 +1,5 @@
-// Writes batches to segment files: past the end of what counts, synced before it returns. The extent records that make
-// them count are the caller's to journal (law R3). Nothing here changes the log's state.
+// Writes and fsyncs batches past the valid end of segment files. They become valid only when the caller journals their extent records
+// (law R3). Nothing here changes the log's state.
 
 import { crc32c, joinedCrc32c } from '../../base/crc32c.ts'
 import type { Offset } from '../../base/brand.ts'
@@ -15,12 +15,12 @@ import { RELATIVE_OFFSET_MAX } from '../indexes/segment-index.ts'
 import type { LogConfig } from '../store.ts'
 
 const FILE_BYTES_MAX = 0x7fff_ffff
-/** A shorter batch is read again as quickly. */
+/** Below this size, checksumming a batch again is as fast as combining its stored CRC. */
 const REREAD_BYTES_MAX = 4096
 
 export type Extent = Omit<ExtentRecord, 'type' | 'incarnation' | 'epoch'>
 
-/** Some pieces for one segment, from one file position on. */
+/** The pieces to write to one segment, starting at one file position. */
 export interface SegmentPart {
   readonly segment: Offset
   readonly position: number
@@ -28,7 +28,7 @@ export interface SegmentPart {
   readonly bytes: number
 }
 
-/** Which segment each piece goes to, rolling as Kafka does: by size, by age of the first batch, by relative offset. */
+/** Assigns pieces to segments, rolling as Kafka does: by size, by the age of the first batch, and on relative offset overflow. */
 export function planParts(last: SegmentState | undefined, pieces: readonly Piece[], config: LogConfig): SegmentPart[] {
   const parts: { segment: Offset; position: number; pieces: Piece[]; bytes: number }[] = []
   let current =
@@ -61,9 +61,9 @@ export class SegmentWriter {
   readonly #disk: Disk
   readonly #files: FileCache
   readonly #logsDirectory: string
-  /** Log directories known to exist, durably. */
+  /** The log directories that are known to exist durably. */
   readonly #directories = new Set<string>()
-  /** The fsync of the logs directory that began last, and the one that has not begun. */
+  /** The most recently started fsync of the logs directory, and the next one, which has not started. */
   #lastSync: Promise<void> | undefined
   #nextSync: Promise<void> | undefined
 
@@ -73,7 +73,7 @@ export class SegmentWriter {
     this.#logsDirectory = logsDirectory
   }
 
-  /** Durable when it returns. Fails with DiskError; then any part of it may be on disk, above what counts. */
+  /** Durable when it resolves. If it throws DiskError, any part of the data may be on disk, past the valid end. */
   async write(directory: string, parts: readonly SegmentPart[]): Promise<void> {
     await this.ensureDirectory(directory)
     let created = false
@@ -94,8 +94,8 @@ export class SegmentWriter {
   }
 
   /**
-   * Frees what a `write` of these parts has left on a full disk; none of it counts. It took the last room, and old records can't go
-   * before a snapshot has found some.
+   * Truncates what a failed `write` of these parts left on a full disk. It used up the last free space, and old records can't be
+   * deleted until there is space for a snapshot.
    */
   async takeBack(directory: string, parts: readonly SegmentPart[]): Promise<void> {
     for (const { segment, position } of parts) {
@@ -104,7 +104,7 @@ export class SegmentWriter {
           if ((await file.size()) > position) await file.truncate(position)
         })
       } catch (error) {
-        // The write did not come as far as this file, or the file system needs room even for this.
+        // The write never reached this file, or the file system needs space even to truncate.
         if (!isDiskError(error, 'ENOENT') && !isDiskError(error, 'ENOSPC')) throw error
       }
     }
@@ -127,7 +127,7 @@ export class SegmentWriter {
       await this.#files.create(path, write)
     } catch (error) {
       if (!isDiskError(error, 'EEXIST')) throw error
-      // Left by an attempt that did not come to count: nothing in it does.
+      // The file is left over from an attempt that was never journaled, so discard its contents.
       await this.#files.use(path, async (file) => {
         await file.truncate(0)
         await write(file)
@@ -135,7 +135,7 @@ export class SegmentWriter {
     }
   }
 
-  /** The folder is there, durably. */
+  /** Durably creates the folder if necessary. */
   async ensureDirectory(directory: string): Promise<void> {
     if (this.#directories.has(directory)) return
     await this.#disk.makeDirectory(directory)
@@ -143,7 +143,7 @@ export class SegmentWriter {
     this.#directories.add(directory)
   }
 
-  /** Folders that are created during one fsync of their parent share the next. The running one may have missed them. */
+  /** Folders created during one fsync of their parent share the next one, because the running one may have missed them. */
   #syncLogsDirectory(): Promise<void> {
     this.#nextSync ??= Promise.allSettled([this.#lastSync]).then(async () => {
       this.#lastSync = this.#nextSync
@@ -173,12 +173,12 @@ export function extentOf(part: SegmentPart): Extent {
   }
 }
 
-/** The journal has it, where it has the whole piece. */
+/** Returns the piece's CRC, reusing the journal's if the piece was journaled and not truncated since. */
 function crcOf(piece: Piece): number {
   return piece.blobBytes === piece.bytes ? piece.blobCrc : crcOfBatches(dataOf(piece))
 }
 
-/** From the CRCs that the batches carry themselves: their bytes are not read again. */
+/** Computes the CRC of the batches by combining the CRCs in their headers, so that large batches are not read again. */
 export function crcOfBatches(data: Uint8Array): number {
   if (data.length < REREAD_BYTES_MAX) return crc32c(data)
   let crc = 0

@@ -1,16 +1,16 @@
-// Files that others leave in the data directory keep no node from starting.
+// Tests that stray files in the data directory don't prevent a node from starting.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { append, create, DIRECTORY, found, World } from '../testing/world.ts'
 
-test('a file among the folders of the logs keeps nothing from opening', async () => {
+test('a stray file in the logs directory does not prevent opening', async () => {
   const world = new World()
   const store = await world.open()
   const log = create(store)
   const sent = append(log)
   await world.do(store.close())
-  // As a file manager leaves it (macOS).
+  // The macOS file manager leaves such files.
   const file = await world.do(world.env.disk.open(`${DIRECTORY}/logs/.DS_Store`, 'create'))
   await world.do(file.close())
   world.host.kill()
@@ -22,7 +22,7 @@ async function put(world: World, path: string): Promise<void> {
   await world.do((await world.do(world.env.disk.open(path, 'create'))).close())
 }
 
-test('a start deletes the files of dropped logs, and nothing that someone else has put there', async () => {
+test('startup deletes the files of dropped logs, but no foreign files', async () => {
   const world = new World()
   const store = await world.open()
   append(create(store))
@@ -47,7 +47,7 @@ test('a folder inside a dropped log does not end the process', async () => {
   assert.equal(await world.bytesOf(`${DIRECTORY}/logs/a.1/saved/x`), 0)
 })
 
-test('segments without an identity file and a checkpoint are refused, not deleted', async () => {
+test('segments without an identity file and a checkpoint are rejected, not deleted', async () => {
   const world = new World()
   const store = await world.open()
   const { length } = append(create(store))

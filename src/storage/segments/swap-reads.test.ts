@@ -1,4 +1,4 @@
-// A reader that was under way when compaction puts a new file in a segment's place: what it finds there is no damage.
+// Tests that a read in progress while compaction swaps a segment file does not report damage.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -11,7 +11,7 @@ import { append, create, position, World } from '../testing/world.ts'
 const LARGE = SMALL_STORE.directBytesMin + 500
 const FILE = '/data/logs/a.1/00000000000000000000.log'
 
-test('a search that opens the new file before its swap is through reports no damage', async () => {
+test('a lookup that opens the new file before the swap completes reports no damage', async () => {
   const world = new World()
   const store = await world.open({ tailCacheBytes: 1, maxOpenFiles: 1 })
   const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: 3 * LARGE })
@@ -25,7 +25,7 @@ test('a search that opens the new file before its swap is through reports no dam
   assert.ok(rewriter !== undefined)
   const filler = fillerBatch(asOffset(0), asOffset(first.endOffset - 1), asLeaderEpoch(1))
   await world.do(rewriter.write(filler))
-  // Another file is the one that is open.
+  // Read another segment, so that its file is the one kept open.
   const read = (from: number) => (async () => log.read({ from: asOffset(from), below: log.end.offset, maxBytes: 1 }))()
   await world.do(read(second.baseOffset))
   const { disk } = world
@@ -49,7 +49,7 @@ test('a search that opens the new file before its swap is through reports no dam
   assert.deepEqual(heard, [])
 })
 
-test('what was appended behind a truncation that waits for a swap is read from memory', async () => {
+test('appends after a truncation that waits for a swap are read from memory', async () => {
   const world = new World()
   const store = await world.open()
   const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: 3 * (LARGE + 100) })

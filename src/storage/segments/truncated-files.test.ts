@@ -1,5 +1,4 @@
-// What a truncation leaves on disk: a segment file ends where its log does, so that Kafka's tools, which know nothing of the
-// journal, read no batch that was taken back.
+// Tests that a truncation also shortens the segment file, so that Kafka's tools, which don't know the journal, read no truncated batch.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +8,7 @@ import { summarizeBatches } from '../../records/batch-header.ts'
 import { openStore } from '../open-store.ts'
 import { SMALL_LOG, SMALL_STORE, testBatch } from '../testing/batches.ts'
 
-test('a segment file is cut where its log is', async () => {
+test('truncating a log truncates its segment file', async () => {
   const simulation = new Simulation(2)
   const env = simulation.host('node').boot()
   const settle = <T>(promise: Promise<T>): Promise<T> => simulation.settle(promise, { withinMs: 60_000 })

@@ -1,4 +1,4 @@
-// What the tests of this room share: batches that pass every check, and small sizes.
+// Test support for this module: valid batches and small size limits.
 
 import { crc32c } from '../../base/crc32c.ts'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
@@ -26,7 +26,7 @@ import type { LogConfig } from '../store.ts'
 
 export const SMALL_LOG: LogConfig = { segmentBytes: 16 * 1024, segmentMs: 1_000_000_000, indexIntervalBytes: 512 }
 
-/** Sizes at which every boundary is met often. */
+/** Sizes small enough that every limit is hit often. */
 export const SMALL_STORE = {
   journalFileBytes: 16 * 1024,
   journalFirstFileBytes: 8 * 1024,
@@ -42,7 +42,7 @@ export const SMALL_STORE = {
   idleWritebackMs: 50,
 } as const
 
-/** A batch whose payload is not records but arbitrary bytes that `seed` decides: storage does not look into it. */
+/** Builds a batch whose payload is arbitrary bytes derived from `seed`, which works because storage never parses records. */
 export function testBatch(batch: {
   readonly baseOffset: number
   readonly epoch: number

@@ -1,4 +1,4 @@
-// Test support: the batches of one log in memory, and reads of them as storage answers them.
+// Test support: the batches of one log in memory, with the same read behaviour as real storage.
 
 import { assert } from '../../base/assert.ts'
 import {
@@ -35,7 +35,7 @@ export class MemoryLog {
   end: Position = { epoch: asLeaderEpoch(-1), offset: asOffset(0) }
   #batches: Batch[] = []
   #released = asOffset(0)
-  /** Where segments begin, but for the first. One begins with its first batch. */
+  /** The base offsets of all segments except the first. A segment exists only once it has a batch. */
   #rolled: Offset[] = []
   #snapshots: { at: Position; bytes: Uint8Array }[] = []
 
@@ -43,7 +43,7 @@ export class MemoryLog {
     return asLocalStart(Math.max(this.#released, this.logStart))
   }
 
-  /** A segment begins there, at a batch's border. */
+  /** Starts a new segment at this offset, which must be a batch boundary. */
   roll(at: Offset): void {
     this.#rolled = [...this.#rolled.filter((start) => start !== at), at].toSorted((a, b) => a - b)
   }
@@ -52,7 +52,7 @@ export class MemoryLog {
     return this.#rolled.filter((start) => start < this.end.offset)
   }
 
-  /** Of a log that was never rolled a segment may begin anywhere. False: nothing went. */
+  /** Releases the segments below `to`, and returns false if there are none. A log that was never rolled can be cut at any offset. */
   release(to: Offset): boolean {
     const begin = this.#rolled.length === 0 ? to : this.#begun.findLast((start) => start <= to)
     if (begin === undefined || begin <= this.localStart) return false
@@ -81,7 +81,7 @@ export class MemoryLog {
     assert(at === bytes.length, `${bytes.length} bytes for ${at} of batches`)
   }
 
-  /** Puts batches in the place of those that cover the same offsets; returns the offset after them. */
+  /** Replaces the batches that cover the same offsets, and returns the offset after them. */
   replace(bytes: Uint8Array, summaries: readonly BatchSummary[]): Offset {
     const from = summaries[0]?.baseOffset ?? this.end.offset
     const next = asOffset((summaries.at(-1)?.lastOffset ?? from - 1) + 1)
@@ -114,7 +114,7 @@ export class MemoryLog {
     this.end = { epoch: this.epochs.last, offset: begin }
   }
 
-  /** The same log, which changes by itself from now on. */
+  /** Returns an independent copy of the log. */
   copy(): MemoryLog {
     const copy = new MemoryLog()
     for (const entry of this.epochs.entries) copy.epochs.add(entry)

@@ -1,4 +1,4 @@
-// The store in memory loses in a crash what the real one may lose, and keeps the rest.
+// Tests that a crash of the in-memory store loses what the real store may lose, and keeps the rest.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -35,7 +35,7 @@ const bytesOf = (log: StoredLog): number => {
   return read.bytes
 }
 
-test('a truncation that is not durable is undone by a crash, with what came after it', () => {
+test('a crash undoes a truncation that is not durable, and everything after it', () => {
   const { store, log } = fiveRecords()
   const before = bytesOf(log)
   log.truncate(position(1, 2))
@@ -48,7 +48,7 @@ test('a truncation that is not durable is undone by a crash, with what came afte
   assert.equal(Buffer.from(log.descriptor).toString(), 'voters')
 })
 
-test('an install is durable as a whole: before it, nothing is; after a crash, what was there', () => {
+test('an install is atomic: nothing is durable until it is synced, and a crash restores the old log', () => {
   const { store, log } = fiveRecords()
   const install = (): void =>
     log.install({
@@ -74,7 +74,7 @@ test('an install is durable as a whole: before it, nothing is; after a crash, wh
   assert.deepEqual([log.logStart, log.end, log.durable], [20, position(4, 21), position(4, 21)])
 })
 
-test('a log start that is not durable is undone, one that was there already changes nothing', () => {
+test('a crash undoes a log start that is not durable, and repeating the current log start changes nothing', () => {
   const { store, log } = fiveRecords()
   log.advanceLogStart(asOffset(5))
   log.advanceLogStart(asOffset(1))
@@ -83,7 +83,7 @@ test('a log start that is not durable is undone, one that was there already chan
   assert.equal(log.logStart, 0)
 })
 
-test('being suspect is as durable as term and vote', () => {
+test('the suspect flag is as durable as the term and vote', () => {
   const { store, log } = fiveRecords()
   log.saveHardState({ term: 2, votedFor: asNodeId(1), suspect: true })
   assert.equal(log.durableHardState.suspect, false)
@@ -93,7 +93,7 @@ test('being suspect is as durable as term and vote', () => {
   assert.deepEqual(log.hardState, { term: 2, votedFor: 1, suspect: true })
 })
 
-test('harm makes a range unreadable until it is repaired', async () => {
+test('a damaged range is unreadable until it is repaired', async () => {
   const { log } = fiveRecords()
   assert.ok(log instanceof MemoryStoredLog)
   append(log, 1)

@@ -1,5 +1,5 @@
-// Test support: a Store in memory whose durability the test drives. It survives the "process" that uses it: `crash` forgets
-// what was not durable and gives the logs to the next one.
+// Test support: an in-memory Store whose durability the test controls. It outlives the "process" that uses it: `crash` discards what
+// was not durable and leaves the logs for the next process.
 
 import { assert } from '../../base/assert.ts'
 import { asOffset, type LeaderEpoch, type LocalStart, type LogId, type Offset } from '../../base/brand.ts'
@@ -43,7 +43,7 @@ export class MemoryStore implements Store {
     return !this.full
   }
 
-  /** False: nothing becomes durable, and `flush` waits, until `sync` is called. */
+  /** If false, nothing becomes durable, and `flush` waits, until `sync` is called. */
   autoSync = true
   readonly #logs = new Map<LogId, MemoryStoredLog>()
   #flushes: (() => void)[] = []
@@ -106,7 +106,7 @@ export class MemoryStore implements Store {
     for (const resolve of flushes) resolve()
   }
 
-  /** As a power cut: what was not durable is gone; listeners and waiting flushes are forgotten. */
+  /** Simulates a power failure: discards what was not durable, and drops listeners and pending flushes. */
   crash(): void {
     this.generation++
     this.#flushes = []
@@ -126,7 +126,7 @@ export class MemoryStore implements Store {
   }
 }
 
-/** Of a MemoryStore: `harm` is what the real one has bad disks for. */
+/** One log of a MemoryStore. `harm` simulates disk corruption. */
 export class MemoryStoredLog implements StoredLog {
   readonly priority = 'records'
   readonly id: LogId
@@ -135,7 +135,7 @@ export class MemoryStoredLog implements StoredLog {
   readonly descriptor: Uint8Array
   readonly #store: MemoryStore
   #log = new MemoryLog()
-  /** What is durable, where truncations, installs and log starts since have taken from it. */
+  /** A copy of the durable log, kept while an unsynced truncation, install or log start change has removed parts of it. */
   #durableLog: MemoryLog | undefined
   damage: Damage | undefined
   #repairedTo = asOffset(0)
@@ -180,7 +180,7 @@ export class MemoryStoredLog implements StoredLog {
     return this.#log.snapshots
   }
 
-  /** What it was last configured with. */
+  /** The last value passed to `configure`. */
   config: LogConfig | undefined
 
   configure(config: LogConfig): void {
@@ -247,7 +247,7 @@ export class MemoryStoredLog implements StoredLog {
     this.#damageListeners.push(listener)
   }
 
-  /** Makes reads in the range fail until it is repaired, as if its bytes had gone bad. The borders are those of batches. */
+  /** Simulates corruption: reads in the range fail until it is repaired. The range must lie on batch boundaries. */
   harm(damage: Damage): void {
     this.damage = damage
     this.#repairedTo = damage.from
@@ -323,7 +323,7 @@ export class MemoryStoredLog implements StoredLog {
     this.durable = this.#log.end
   }
 
-  /** Before the first change since the last sync that takes something away. */
+  /** Saves a copy of the durable log before the first destructive change since the last sync. */
   #keepDurable(): void {
     if (this.#durableLog !== undefined) return
     this.#durableLog = this.#log.copy()

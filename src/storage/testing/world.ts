@@ -1,4 +1,4 @@
-// A simulated machine for the tests of this room, on whose disk a test sees every call and can hold one back.
+// Test support: a simulated machine whose disk lets a test observe every call and stall any of them.
 
 import assert from 'node:assert/strict'
 import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
@@ -21,13 +21,13 @@ export interface DiskCall {
   ended: boolean
 }
 
-/** Calls without which something is not on the disk when it must be. */
+/** The disk operations that durability depends on. */
 const STEPS: ReadonlySet<string> = new Set(['sync', 'syncDirectory', 'truncate', 'rename'])
 
 export class WatchedDisk implements Disk {
   readonly #disk: Disk
   readonly calls: DiskCall[] = []
-  /** Calls of which it is true do not even begin until `release`. */
+  /** Calls that match this predicate are stalled before they start, until `release`. */
   holds: (call: DiskCall) => boolean = () => false
   #held: { readonly call: DiskCall; readonly begin: () => void }[] = []
 
@@ -35,7 +35,7 @@ export class WatchedDisk implements Disk {
     this.#disk = disk
   }
 
-  /** Those that make something durable or cut it, as `operation path`. */
+  /** The recorded calls that durability depends on, as `operation path`. */
   get steps(): string[] {
     return this.calls.filter(isStep).map(({ operation, path }) => `${operation} ${path}`)
   }
@@ -49,7 +49,7 @@ export class WatchedDisk implements Disk {
     this.begin(() => true)
   }
 
-  /** Only those of the held ones; what is held from now on stays as it was. */
+  /** Starts the stalled calls that match `which`, and leaves `holds` unchanged. */
   begin(which: (call: DiskCall) => boolean): void {
     const held = this.#held
     this.#held = held.filter(({ call }) => !which(call))
@@ -61,7 +61,7 @@ export class WatchedDisk implements Disk {
     return {
       read: (target, position) => this.#call('read', path, () => file.read(target, position)),
       write: (chunks, position) => this.#call('write', path, () => file.write(chunks, position)),
-      // A test may hold back the second half of it: then the bytes are written, and not durable.
+      // Split into two calls, so that a test can stall the sync while the bytes are written but not durable.
       writeDurably: async (chunks, position) => {
         await this.#call('write', path, () => file.write(chunks, position))
         await this.#call('sync', path, () => file.writeDurably(chunks, position))
@@ -100,7 +100,7 @@ export class WatchedDisk implements Disk {
 
 export const isStep = (call: DiskCall): boolean => STEPS.has(call.operation)
 
-/** `open` boots the machine where it does not run. */
+/** A simulated machine with a store. `open` boots it if it is not running. */
 export class World {
   readonly simulation: Simulation
   readonly host: SimHost
@@ -111,7 +111,7 @@ export class World {
     this.host = this.simulation.host('node')
   }
 
-  /** Of the process that runs, or of a new one. */
+  /** The environment of the running process, which is booted if necessary. */
   get env(): Env {
     return this.#boot().env
   }
@@ -120,7 +120,7 @@ export class World {
     return this.#boot().disk
   }
 
-  /** Begun, not awaited: for a test that holds one of its steps. */
+  /** Starts opening the store without running the simulation, for tests that stall one of the steps. */
   opening(options: Partial<OpenStoreOptions> = {}): Promise<Store> {
     return openStore(this.env, { ...SMALL_STORE, directory: DIRECTORY, ...options })
   }
@@ -129,7 +129,7 @@ export class World {
     return this.do(this.opening(options))
   }
 
-  /** By default, at the feature level from which recovery keeps unsealed offset indexes. */
+  /** Opens the store and raises its feature level, by default to the one from which recovery keeps unsealed offset indexes. */
   async openAtLevel(options: Partial<OpenStoreOptions> = {}, level: number = Level.TRIMMED_INDEXES): Promise<Store> {
     const store = await this.open(options)
     await this.do(store.raiseLevel(level))
@@ -144,7 +144,7 @@ export class World {
     return this.simulation.run({ untilMs: this.simulation.nowMs + ms })
   }
 
-  /** Whether it has resolved once time has passed. */
+  /** Whether the promise resolves within three simulated seconds. */
   async settles(promise: Promise<unknown>): Promise<boolean> {
     let settled = false
     void promise.then(() => (settled = true))
@@ -152,7 +152,7 @@ export class World {
     return settled
   }
 
-  /** Lets it go on, until it is through or the power fails at that step of the disk. True: it did. */
+  /** Runs until `done` resolves, or cuts the power at the given disk step. Returns true if the power was cut. */
   async cutAt(step: number, done: Promise<unknown>, how: 'kill' | 'cut' = 'cut'): Promise<boolean> {
     let taken = 0
     let through = false
@@ -163,7 +163,7 @@ export class World {
     }
     void done.then(() => (through = true))
     await this.simulation.run({ until: () => through || !this.host.alive, untilMs: 60_000 })
-    // Files follow what is durable.
+    // Segment files are updated only after the change is durable.
     if (through) await this.pass(20)
     this.host.onDiskStep = undefined
     const failed = !this.host.alive
@@ -175,7 +175,7 @@ export class World {
     return (await this.do(this.env.disk.stat(path)))?.bytes
   }
 
-  /** Everything of the log. */
+  /** Reads the whole log. */
   async read(log: StoredLog, start = log.logStart): Promise<Buffer> {
     const parts: Uint8Array[] = []
     for (let from = start; from < log.end.offset;) {

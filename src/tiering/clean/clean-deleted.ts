@@ -1,5 +1,5 @@
-// What deleted topics leave in the bucket. Their tier states stay in the metadata until the last object is gone, so that it makes no
-// difference how often the node that deletes them is another one, or that there are two.
+// Deletes the objects of deleted topics from the bucket. Their tier states stay in the metadata until the last object is gone, so the
+// cleanup survives controller changes and is safe if two nodes run it at once.
 
 import { assert } from '../../base/assert.ts'
 import type { LogId } from '../../base/brand.ts'
@@ -12,7 +12,7 @@ import { type Bucket, objectsOfTopic } from './orphans.ts'
 
 export type DeletedTiers = readonly (readonly [LogId, TierState])[]
 
-/** By topic id, of topics that don't exist any more. */
+/** Returns the tier states of topics that no longer exist, by topic id. */
 export async function deletedTopics(metadata: TierMetadata, turns: Turns): Promise<ReadonlyMap<string, DeletedTiers>> {
   const deleted = new Map<string, [LogId, TierState][]>()
   for await (const [log, state] of turns.each(metadata.tiers)) {
@@ -26,8 +26,8 @@ export async function deletedTopics(metadata: TierMetadata, turns: Turns): Promi
 }
 
 /**
- * Fails with ObjectStoreError: then the states stay, and it is done again. What a leader that has not heard of the deletion uploads later
- * is an orphan.
+ * Throws ObjectStoreError, in which case the tier states stay and the cleanup is retried. Objects uploaded later by a leader that has
+ * not seen the deletion become orphans.
  */
 export async function cleanDeletedTopic(
   store: Bucket['store'],
@@ -36,7 +36,7 @@ export async function cleanDeletedTopic(
   tiers: DeletedTiers,
 ): Promise<void> {
   assert(!metadata.hasTopic(topicId), () => `the objects of topic ${topicId} go while it exists`)
-  // The committed manifests go last: they are the deletion guard's proof that no other copy of the cluster went on with the topic.
+  // Delete the committed manifests last: they are the deletion guard's proof that no clone of the cluster has continued the topic.
   const committed = new Set(tiers.map(([, { manifest }]) => manifest))
   const last: ListedObject[] = []
   for await (const objects of objectsOfTopic(store, topicId)) {

@@ -1,6 +1,6 @@
-// What is in the bucket of a topic that is tiered no longer (KIP-950). The leader says in the metadata where its own disk begins, the log
-// start moves there, and the manifest follows. Later leaders keep to that, also where their disks begin later: what lies above stays in the
-// bucket until the log start has passed it.
+// Deletes a partition's tiered data after tiering is disabled (KIP-950). The leader records its local log start offset in the
+// metadata, the log start offset moves there, and the manifest follows. Later leaders keep that offset even if their local logs start
+// later, so the segments above it stay in the bucket until the log start offset passes them.
 
 import { asOffset } from '../../base/brand.ts'
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
@@ -14,14 +14,14 @@ export interface TierEnd {
   deleteRecords(offset: number): Promise<unknown>
 }
 
-/** Does nothing where nothing is to be done. */
+/** Advances the log start offset past the tiered data if tiering was disabled with deletion. Otherwise does nothing. */
 export async function endTier(
   replica: TierEnd,
   metadata: Pick<TierMetadata, 'catchUp' | 'change' | 'tiers'>,
 ): Promise<void> {
   const { log } = replica
   if (!isToEnd(replica, metadata.tiers.get(log.id))) return
-  // This node may not have heard yet that the topic is tiered again, or where an earlier leader has ended it.
+  // This node may not know yet that tiering was enabled again, or where an earlier leader ended it.
   if (!(await metadata.catchUp())) return
   const state = metadata.tiers.get(log.id)
   if (!isToEnd(replica, state)) return
@@ -30,7 +30,7 @@ export async function endTier(
     const { manifest: before } = state
     if ((await metadata.change({ log: log.id, epoch: log.role.epoch, before, to })) !== 'done') return
   }
-  // Another leader may have been first.
+  // Read the state again, because another leader may have set `endedAt` first.
   const endedAt = metadata.tiers.get(log.id)?.endedAt
   if (endedAt !== undefined) await replica.deleteRecords(Math.min(endedAt, log.localStart))
 }

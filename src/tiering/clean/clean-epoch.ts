@@ -1,5 +1,6 @@
-// A leader that copies nothing leaves the epoch of an earlier one in force, and what that one uploaded last can't be told from what it may
-// still commit. So the leader writes the same manifest under its own epoch, which refuses all earlier ones.
+// Fences earlier leaders of a tiered partition. A leader that uploads nothing leaves an earlier epoch active, and that epoch's last
+// uploads cannot be told from ones it may still commit. So the leader rewrites the same manifest under its own epoch, after which the
+// metadata rejects earlier epochs.
 
 import type { LeaderEpoch, LogId } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
@@ -18,7 +19,7 @@ export interface EpochParts {
   readonly random: Pick<Random, 'bytes'>
 }
 
-/** `epoch`: in which this node leads the partition. True: it is in force. Fails with ObjectStoreError. */
+/** Commits the manifest under `epoch`, in which this node leads the partition. Returns true on success. Throws ObjectStoreError. */
 export async function takeTier(
   { store, lists, metadata, random }: EpochParts,
   log: LogId,
@@ -32,7 +33,7 @@ export async function takeTier(
   const { start, end, segments, bytes: tierBytes } = state
   const to = { manifest: name, start, end, segments, bytes: tierBytes }
   const outcome = await metadata.change({ log, epoch, before: state.manifest, to })
-  // Where it may come into force yet, whoever leads next finds what is left of it.
+  // If the outcome is unknown, the manifest may still be committed, so it is left to a later leader's orphan check.
   if (outcome === 'refused') await store.delete([name])
   return outcome === 'done'
 }

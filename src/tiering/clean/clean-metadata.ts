@@ -1,4 +1,4 @@
-// What the cluster's metadata says of the bucket, as those need to know it who clean it.
+// The view of the cluster metadata that the tiered storage cleanup needs.
 
 import type { LogId } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
@@ -6,6 +6,6 @@ import type { KnownTopics } from './orphans.ts'
 import type { TierRegister } from '../tier-register.ts'
 
 export interface TierMetadata extends Pick<TierRegister, 'change'>, KnownTopics {
-  /** As applied on this node, with those of deleted topics whose objects may still be there. */
+  /** The tier states as applied on this node, including those of deleted topics whose objects may still exist. */
   readonly tiers: ReadonlyMap<LogId, TierState>
 }

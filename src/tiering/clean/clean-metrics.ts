@@ -1,4 +1,4 @@
-// What is in the bucket and on the disks, and how cleaning goes; by the names of Kafka's metrics where it has them.
+// Metrics for tiered and local log sizes and for the bucket cleanup, named after Kafka's where it has them.
 
 import type { Counter, Metrics, Pause, Series } from '../../base/metrics/registry.ts'
 import type { TierState } from '../../base/tier-state.ts'
@@ -6,7 +6,7 @@ import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { TierMetadata } from './clean-metadata.ts'
 import type { FoundOrphans } from './orphan-check.ts'
 
-/** Replicas that are looked at before others have their turn. */
+/** How many replicas are scanned before yielding to the event loop. */
 const REPLICAS_PER_TURN = 200
 
 export interface MeasuredReplica {

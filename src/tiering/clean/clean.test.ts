@@ -1,4 +1,4 @@
-// Cleaning by itself: after deleted topics, of topics that are tiered no longer, and of orphans.
+// Tests the automatic cleanup of deleted topics, of topics with tiering disabled, and of orphaned objects.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -23,13 +23,13 @@ const LOG = asLogId(`${topicId}-${TIERED_PARTITION.partition}`)
 const DAY_MS = 24 * 60 * 60_000
 const CONFIG = resolveTopicConfigs({ staticBroker: new Map() })
 
-/** A replica that leads and does as it is told. */
+/** A fake leader replica that the test controls. */
 class Replica implements TieredReplica {
   readonly topic = 'payments'
   readonly log = new ReplicatedLogDouble({ id: LOG })
   config: TopicConfigs = { ...CONFIG, 'remote.storage.enable': true }
 
-  /** So many records, each in a segment of its own; the last is still open. */
+  /** Appends `count` records, each in its own segment. The last segment stays open. */
   fill(count: number): void {
     this.log.observe({ allowsRelease: () => true })
     for (let i = 0; i < count; i++) {
@@ -66,7 +66,7 @@ function fixture() {
     replicas: () => [replica],
     isController: () => true,
   })
-  /** The names of a leader's objects: of a segment, and of a manifest that is in force from now on. */
+  /** Names a leader's objects: a segment, and a manifest that becomes the committed one. */
   const put = (epoch: number, options: { readonly end?: number } = {}) => {
     const names = new NewObjectNames(TIERED_PARTITION, asLeaderEpoch(epoch), random)
     const { records, extras } = names.segment(asOffset(0))
@@ -107,7 +107,7 @@ test('a deleted topic stays in the metadata until its objects are gone', async (
   assert.equal(time.timerCount, 0)
 })
 
-test('once a topic is tiered no longer, its log begins where its disk does', async () => {
+test('after tiering is disabled, the log start offset moves to the local log start', async () => {
   const { metadata, replica, cleaner, write } = fixture()
   replica.fill(5)
   write(1, { end: 4 })
@@ -120,7 +120,7 @@ test('once a topic is tiered no longer, its log begins where its disk does', asy
   const ended = { 'remote.storage.enable': false, 'remote.log.delete.on.disable': true }
   const { config } = replica
   replica.config = { ...config, ...ended }
-  // The node has yet to hear that it is tiered again.
+  // The node does not know yet that tiering was enabled again.
   metadata.news = () => void (replica.config = config)
   assert.deepEqual(await starts(), [0, 3])
   metadata.news = () => {}
@@ -133,7 +133,7 @@ test('once a topic is tiered no longer, its log begins where its disk does', asy
   assert.deepEqual(await starts(), [3, 4], 'as of a later leader whose disk begins later')
 })
 
-test('a leader removes what earlier ones left, a day later, and takes the tier first', async () => {
+test("a leader deletes earlier leaders' orphans after a day, and fences their epochs first", async () => {
   const { time, store, metadata, replica, cleaner, write, names, valueOf } = fixture()
   const late = write(1)
   const kept = write(1)
@@ -144,7 +144,7 @@ test('a leader removes what earlier ones left, a day later, and takes the tier f
     const { objects, more } = await list.apply(store, args)
     return { objects: objects.map((one) => ({ ...one, modifiedMs: modified })), more }
   }
-  // In the epoch in force a leader may still be at it.
+  // The leader of the active epoch may still be uploading.
   await time.advance(2 * DAY_MS)
   await cleaner.removeOrphans()
   assert.equal(names().length, 6)
@@ -162,7 +162,7 @@ test('a leader removes what earlier ones left, a day later, and takes the tier f
   assert.deepEqual((await new TierLists(store).open(state!.manifest)).manifest.garbage, [kept[2]])
 })
 
-test('a leader that copies meanwhile is first, and the manifest that came too late goes', async () => {
+test('a concurrent upload wins over the fencing manifest, which is then deleted', async () => {
   const { store, metadata, replica, cleaner, write, names } = fixture()
   write(1)
   const kept = write(1)
@@ -180,7 +180,7 @@ test('a leader that copies meanwhile is first, and the manifest that came too la
   assert.ok(kept.every((name) => store.objects.has(name)))
 })
 
-test('what is younger than a day is removed by hand alone', async () => {
+test('orphans younger than a day are deleted only on request', async () => {
   const { time, store, metadata, cleaner, write, names } = fixture()
   const kept = write(2)
   metadata.tiers.set(LOG, { ...metadata.tiers.get(LOG)!, epoch: asLeaderEpoch(2) })
@@ -200,12 +200,12 @@ test('what is younger than a day is removed by hand alone', async () => {
   assert.deepEqual(names(), kept)
 })
 
-test('nothing is an orphan while the metadata does not say where records are that left the disk', async () => {
+test('nothing is an orphan while the metadata does not cover records that were deleted locally', async () => {
   const { time, replica, cleaner, write, names } = fixture()
   replica.fill(5)
   write(1, { end: 4 })
   assert.ok(await replica.log.release(asOffset(3)))
-  // The cluster lost the newest of its metadata, with somebody's consent.
+  // An operator accepted the loss of the cluster's newest metadata.
   write(1, { end: 2 })
   replica.log.loseLeadership()
   replica.log.lead()
@@ -217,7 +217,7 @@ test('nothing is an orphan while the metadata does not say where records are tha
   assert.equal(names().length, 4)
 })
 
-test('it is told how much is in the bucket and on the disk, by the leader', () => {
+test('the leader reports tiered and local sizes as metrics', () => {
   const { replica, write, valueOf } = fixture()
   replica.fill(4)
   assert.equal(valueOf('chronik_remote_log_size_bytes'), undefined)

@@ -1,5 +1,5 @@
-// Keeps the bucket clean, on every node: of what deleted topics leave there, of topics that are tiered no longer, and of orphans. None of
-// it is urgent, and all of it can be done again: whatever fails is tried the next time.
+// The bucket cleanup that runs on every node. It deletes the objects of deleted topics and of topics with tiering disabled, and
+// orphans. The work is idempotent and not urgent, so failures are retried in the next run.
 
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
 import { stackOfError } from '../../base/error-text.ts'
@@ -20,10 +20,10 @@ import type { TierLists } from '../tier-list.ts'
 import { TIER_PACE, type TierPace } from '../tier-pace.ts'
 
 const FAILURES_TOLD_MS = 60 * 60_000
-/** Nodes that were started together don't all look at once: the first time they do within this part of the time. */
+/** The first orphan check runs at a random time within this fraction of the interval, to spread nodes that started together. */
 const FIRST_CHECK = 1 / 4
 
-/** A partition as this node has it. */
+/** This node's replica of a partition. */
 export interface TieredReplica {
   readonly topic: string
   readonly config: TopicConfigs
@@ -37,7 +37,7 @@ export interface TierCleanerOptions {
   readonly metadata: TierMetadata
   readonly metrics: Metrics
   readonly replicas: () => Iterable<TieredReplica>
-  /** Whether this node leads the metadata: then it cleans up after deleted topics. Two at a time do no harm. */
+  /** Whether this node is the active controller, which cleans up after deleted topics. Two at a time do no harm. */
   readonly isController: () => boolean
   readonly pace?: TierPace
 }
@@ -73,14 +73,14 @@ export class TierCleaner {
     this.#timers.clear()
   }
 
-  /** By hand: those of some partitions, whoever leads them, after `after`. Fails with ObjectStoreError. */
+  /** The manual orphan check: one page of partitions after the cursor `after`, whichever node leads them. Throws ObjectStoreError. */
   async checkOrphans(remove: boolean, after?: string, inspect?: Inspect): Promise<OrphanPage> {
     const page = await this.#check.some({ remove }, after, inspect)
     this.#metrics.count(page, remove)
     return page
   }
 
-  /** What is to be done soon. */
+  /** The frequent cleanup: topics with tiering disabled and, on the controller, deleted topics. */
   async clean(): Promise<void> {
     const { bucket, metadata, env, isController, replicas } = this.#options
     const turns = new Turns(env.timers)
@@ -96,7 +96,10 @@ export class TierCleaner {
     }
   }
 
-  /** Of the partitions that this node leads, and of topics that are gone. What is younger than a day stays, in case somebody erred. */
+  /**
+   * Deletes orphans of the partitions that this node leads, and of deleted topics. Objects younger than a day are kept as a safety
+   * margin.
+   */
   async removeOrphans(): Promise<void> {
     const { env, isController, replicas } = this.#options
     const options = { remove: true, beforeMs: env.clock.nowMs() - this.#pace.orphansMs }
@@ -116,13 +119,13 @@ export class TierCleaner {
     })
   }
 
-  /** This node leads the partition, and the metadata refuses what earlier leaders may still ask for. */
+  /** Returns true if this node leads the partition and earlier leaders are fenced. Fences them first if they left objects. */
   async #isInForce(log: TieredReplica['log']): Promise<boolean> {
     const { bucket, metadata, env } = this.#options
     const { id, role } = log
     const state = metadata.tiers.get(id)
     if (state === undefined || role.kind !== 'leader' || !role.established) return false
-    // Objects that seem to be left may have what lies between, where the cluster lost the newest of its metadata.
+    // If the cluster lost its newest metadata, apparent orphans may hold the records between the tier's end and the local log.
     if (log.localStart > Math.max(log.logStart, state.end.offset)) return false
     const { epoch } = role
     if (state.epoch >= epoch) return true
@@ -141,7 +144,7 @@ export class TierCleaner {
     this.#options.env.log.info('deleted orphaned objects from the bucket', { count, bytes, first })
   }
 
-  /** One that fails does not keep the others from it. */
+  /** Runs one cleanup step. A store error is logged, so that it does not block the other steps. */
   async #attempt(act: () => Promise<void>): Promise<void> {
     if (this.#closed) return
     try {
@@ -153,7 +156,7 @@ export class TierCleaner {
     }
   }
 
-  /** The next run begins when the last has ended. */
+  /** Runs `run` repeatedly. The interval starts when the previous run has ended. */
   #every(intervalMs: number, delayMs: number, run: () => Promise<void>): void {
     const timer = this.#options.env.timers.after(delayMs, () => {
       this.#timers.delete(timer)

@@ -1,8 +1,9 @@
 // The last check before objects are deleted, independent of the caller's reasoning and of the fence.
 //
-// A caller proves that an object is garbage in this cluster's history. That is not enough if a copy of the cluster has continued the
-// partition in the same folder, since the two share their older objects. Whoever continues a partition deletes the manifest that it
-// replaced. So objects go only while the manifest that this cluster committed is still in the store, or no other manifest is.
+// A caller proves that an object is garbage in this cluster's history. That is not enough if a clone of the cluster has continued the
+// partition in the same folder, since the two share their older objects. A cluster that continues a partition deletes the manifest
+// that it replaced. So objects are deleted only if the manifest that this cluster committed is still in the store, or no other
+// manifest is.
 
 import { assert } from '../../base/assert.ts'
 import { asLogId, asOffset, type LogId } from '../../base/brand.ts'
@@ -31,7 +32,7 @@ export class DeletionGuard {
     this.#options = options
   }
 
-  /** Those of `names` that may be deleted. The others stay in the bucket as orphans. Fails with ObjectStoreError. */
+  /** Returns the `names` that may be deleted. The others stay in the bucket as orphans. Throws ObjectStoreError. */
   async approve(names: readonly string[]): Promise<readonly string[]> {
     const partitions = [...Map.groupBy(names, logOf)]
     const approved: string[] = []
@@ -58,7 +59,7 @@ export class DeletionGuard {
         'a deletion from tiered storage cannot be verified as safe without a controller',
       )
     }
-    // This cluster's own leader replaced it.
+    // This cluster's own leader has replaced the manifest, so check again.
     if (metadata.tiers.get(log)?.manifest !== manifest) return this.#mayDelete(log, names)
     for await (const objects of objectsOfPartition(store, log)) {
       const other = objects.find(({ name }) => isManifest(name))

@@ -1,6 +1,6 @@
-// Deletes what nothing in the bucket leads to any more: not at once, since somebody may be reading it who has seen an older manifest, and
-// never on the ground of a list. Objects of a change whose outcome nobody heard stay until it can't come into force any more. What a
-// process had not deleted when it ended is found later, as orphans.
+// Deletes objects that no manifest references any more. Deletion is delayed because a reader may still use an older manifest, and is
+// never based on a bucket listing. Objects of a change with an unknown outcome stay until the change can no longer be committed.
+// Anything still pending when the process exits is later found as an orphan.
 
 import type { LogId } from '../../base/brand.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
@@ -11,18 +11,18 @@ import type { TierPace } from '../tier-pace.ts'
 import { objectsOfSegment } from '../tier-drafts.ts'
 import type { TierRegister } from '../tier-register.ts'
 
-/** As many as S3 takes in one request. */
+/** The most keys that S3 deletes in one request. */
 const DELETED_AT_ONCE = 1000
-/** Beyond that, they are left to who looks for orphans: the store has been away for long. */
+/** Bounds the pending deletions during a long store outage. The excess is left to the orphan check. */
 const NAMES_MAX = 200_000
 const DOUBTS_MAX = 1000
 
-/** What was written for a change that may be in force, or may come into force yet. */
+/** The objects written for a manifest change whose outcome is unknown: it may be committed already, or later. */
 export interface DoubtfulChange {
   readonly log: LogId
-  /** While this manifest is in force, it may still come. */
+  /** The change can still be committed as long as this is the committed manifest. */
   readonly before: string | null
-  /** The manifest of the change, and its pages. */
+  /** The names of the change's manifest and its pages. */
   readonly lists: readonly string[]
   readonly segments: readonly TieredSegment[]
 }
@@ -33,9 +33,9 @@ export interface DisposalOptions {
   readonly lists: Pick<TierLists, 'open'>
   readonly register: Pick<TierRegister, 'stateOf'>
   readonly pace: Pick<TierPace, 'deletionMs'>
-  /** How many were deleted. */
+  /** Called with the number of objects deleted. */
   readonly onDeleted: (objects: number) => void
-  /** By something else than the store: it is tried again all the same. */
+  /** Called with errors that do not come from the store. The deletion is still retried. */
   readonly onFailed: (error: unknown) => void
 }
 
@@ -47,7 +47,7 @@ interface Due {
 
 export class Disposal {
   readonly #options: DisposalOptions
-  /** In the order of their time. */
+  /** Pending deletions, ordered by due time. */
   #due: Due[] = []
   #names = 0
   #doubtful: DoubtfulChange[] = []
@@ -58,7 +58,7 @@ export class Disposal {
     this.#options = options
   }
 
-  /** Nothing leads to them, and nothing ever will. `deleted` is called when they are gone. */
+  /** Schedules the deletion of objects that nothing references or ever will. `deleted` is called once they are gone. */
   delete(names: readonly string[], deleted: () => void = () => {}): void {
     if (names.length === 0 || this.#isClosed || this.#names + names.length > NAMES_MAX) return
     const atMs = this.#options.env.clock.monotonicMs() + this.#options.pace.deletionMs
@@ -80,7 +80,7 @@ export class Disposal {
     this.#doubtful = []
   }
 
-  /** `soonestMs`: whatever is due by then. */
+  /** Schedules the next run. It waits at least `soonestMs`, so that deletions are batched. */
   #wake(soonestMs = 1000): void {
     if (this.#timer !== undefined || this.#isClosed) return
     if (this.#due.length === 0 && this.#doubtful.length === 0) return
@@ -98,7 +98,7 @@ export class Disposal {
       await this.#deleteDue()
       await this.#settleDoubts()
     } catch (error) {
-      // Whoever copies says that the store is away: here it is tried again, as long as it takes.
+      // The uploader already reports a store outage, so just retry indefinitely.
       if (!(error instanceof ObjectStoreError)) this.#options.onFailed(error)
       soonestMs = this.#options.pace.deletionMs
     } finally {
@@ -135,7 +135,7 @@ export class Disposal {
       try {
         unneeded = await this.#unneededOf(change)
       } catch (error) {
-        // Another manifest may be in force already: the next look begins with that.
+        // The manifest may have been replaced already. The next run starts from the new one.
         if (!(error instanceof ObjectStoreError)) throw error
       }
       if (unneeded === undefined) continue
@@ -144,7 +144,7 @@ export class Disposal {
     }
   }
 
-  /** Undefined: it may still come into force. */
+  /** Returns the change's objects that can be deleted, or undefined if the change may still be committed. */
   async #unneededOf(change: DoubtfulChange): Promise<readonly string[] | undefined> {
     const { log, before, lists, segments } = change
     const inForce = this.#options.register.stateOf(log)?.manifest ?? null
@@ -153,9 +153,9 @@ export class Disposal {
     if (inForce === null) return [...names]
     const list = await this.#options.lists.open(inForce)
     const { manifest } = list
-    // The change may be among what people are to look at.
+    // The change may be among the manifests that were set aside for an operator to inspect.
     if (manifest.setAside.length > 0) return []
-    // Each manifest follows from the one before: what this one does not lead to, none ever will.
+    // Each manifest derives from the previous one, so what this one does not reference, no later one will.
     for (const name of [inForce, ...manifest.pages.map((page) => page.name)]) names.delete(name)
     const [first] = segments
     if (first === undefined) return [...names]

@@ -1,5 +1,5 @@
-// Looks through the bucket for orphans, and removes them. By hand any node does it for all partitions, some at a time; by itself each
-// leader does it for its own (`clean.ts`).
+// Finds and deletes orphaned objects in the bucket. In a manual check any node scans all partitions, page by page. In the automatic
+// check each leader scans its own (`clean.ts`).
 
 import { assert } from '../../base/assert.ts'
 import type { LogId } from '../../base/brand.ts'
@@ -12,15 +12,15 @@ import type { TierMetadata } from './clean-metadata.ts'
 import { isManifest, tieredPartitionOf } from '../object-names.ts'
 import { type Bucket, goneTopics, objectsOfTopic, orphansOf } from './orphans.ts'
 
-/** Looked at in one request, which is to be answered soon. */
+/** Limits on the work done for one request, so that it is answered quickly. */
 const PARTITIONS_AT_ONCE = 20
 const LOOKED_MS_MAX = 2000
 const NAMES_TOLD_MAX = 1000
-/** Comes after the ids of all partitions, and before names of objects: topics that don't exist are left. */
+/** The cursor for the last phase, which scans deleted topics. It sorts after all partition ids, and prefixes an object name. */
 export const TOPICS_LEFT = '~'
 
 export interface FoundOrphans {
-  /** Some of them, where there are very many. */
+  /** The orphaned objects. Truncated if there are very many. */
   readonly objects: readonly ListedObject[]
   readonly count: number
   readonly bytes: number
@@ -29,22 +29,22 @@ export interface FoundOrphans {
 const NOTHING: FoundOrphans = { objects: [], count: 0, bytes: 0 }
 
 export interface OrphanPage extends FoundOrphans {
-  /** Where to go on; undefined: this was all. */
+  /** The cursor of the next page, or undefined on the last page. */
   readonly next: string | undefined
 }
 
 export interface RemoveOptions {
   readonly remove: boolean
-  /** Only those that were written before. */
+  /** Only objects written before this time count as orphans. */
   readonly beforeMs?: number
   /**
-   * Topics with a manifest stay, though they don't exist: the cluster may have lost its newest metadata, with somebody's consent, and the
-   * bucket has the last copy. What is uploaded after a deletion is hardly ever so complete.
+   * Keeps unknown topics that have a manifest: an operator may have accepted the loss of the newest metadata, leaving the only copy
+   * in the bucket. Uploads that race with a deletion are hardly ever that complete.
    */
   readonly sparesTopics?: boolean
 }
 
-/** Called for each partition before its orphans are looked for. False: it is skipped. */
+/** Called for each partition before it is scanned for orphans. Returning false skips the partition. */
 export type Inspect = (log: LogId) => Promise<boolean>
 
 export class OrphanCheck {
@@ -58,7 +58,7 @@ export class OrphanCheck {
     this.#env = env
   }
 
-  /** Fails with ObjectStoreError. */
+  /** Scans one page of partitions or deleted topics after the cursor `after`. Throws ObjectStoreError. */
   async some(options: RemoveOptions, after = '', inspect?: Inspect): Promise<OrphanPage> {
     if (after.startsWith(TOPICS_LEFT)) {
       return this.#ofGoneTopics(options, after.slice(TOPICS_LEFT.length) || undefined)
@@ -91,7 +91,7 @@ export class OrphanCheck {
     }
   }
 
-  /** Of some topics. Those whose tier states are still there are about to be cleaned anyway. */
+  /** Scans one page of deleted topics. Skips those that still have tier states, which are about to be cleaned anyway. */
   async #ofGoneTopics(options: RemoveOptions, after?: string): Promise<OrphanPage> {
     const { store } = this.#bucket
     const tiered = new Set<string>()
@@ -126,7 +126,7 @@ export class OrphanCheck {
     return found.told
   }
 
-  /** Those that are old enough. */
+  /** Returns the objects that are old enough, and deletes them if `remove` is set. */
   async #removed(
     objects: readonly ListedObject[],
     { remove, beforeMs = Infinity }: RemoveOptions,
@@ -137,7 +137,7 @@ export class OrphanCheck {
     return { objects: old, count: old.length, bytes }
   }
 
-  /** The first ones, in the order of their ids. */
+  /** Returns the next page of partition ids after `after`, in order. */
   async #logsAfter(after: string): Promise<readonly LogId[]> {
     let first: LogId[] = []
     const cut = (): void => void (first = first.toSorted().slice(0, PARTITIONS_AT_ONCE))

@@ -1,4 +1,4 @@
-// Orphans are found by what the metadata says, whatever else lies in the bucket.
+// Orphans are identified from the metadata, whatever else is in the bucket.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -23,7 +23,7 @@ const OTHER_TOPIC = 'b3RoZXItdG9waWMtaWQtMQ'
 let made = 0
 const random = { bytes: (count: number) => new Uint8Array(count).fill(++made) }
 
-/** Names and bytes of a leader's objects, in the bucket as soon as they are named. */
+/** A fake leader that writes each object to the bucket as soon as it names it. */
 class Leader {
   readonly #store: MemoryObjects
   readonly #names: NewObjectNames
@@ -76,7 +76,7 @@ function fixture() {
   return { store, metadata, check, names }
 }
 
-test('an object is known by its name as the leader made it, and nothing else is', () => {
+test('only object names that a leader generates are recognized', () => {
   const names = new NewObjectNames(TIERED_PARTITION, asLeaderEpoch(12), random)
   const { records, extras } = names.segment(asOffset(5))
   const all = [records, extras, names.manifest(), names.page()]
@@ -95,7 +95,7 @@ test('an object is known by its name as the leader made it, and nothing else is'
   assert.ok(records < afterTopic(topicId))
 })
 
-test('what older leaders left is an orphan, unless the manifest in force leads to it', async () => {
+test('objects of older epochs are orphans unless the committed manifest references them', async () => {
   const { store, metadata, check, names } = fixture()
   const [first, second, third] = [new Leader(store, 1), new Leader(store, 2), new Leader(store, 3)]
   const lost = first.manifest([first.segment(0)])
@@ -114,7 +114,7 @@ test('what older leaders left is an orphan, unless the manifest in force leads t
   const expected = [late.extras, late.records, lateManifest].toSorted()
   assert.deepEqual(found.objects.map(({ name }) => name).toSorted(), expected)
   assert.deepEqual([found.count, found.bytes], [3, 2 + store.objects.get(lateManifest)!.length])
-  // What leaders of this epoch and of later ones have uploaded may be committed yet.
+  // Uploads of this epoch and later ones may still be committed.
   const all = names()
   await check.ofPartition(LOG, { remove: true })
   assert.deepEqual(
@@ -124,7 +124,7 @@ test('what older leaders left is an orphan, unless the manifest in force leads t
   assert.ok(before.every((name) => store.objects.has(name)))
 })
 
-test('a check goes on with the manifest that took the place of one that is gone', async () => {
+test('a check continues with the manifest that replaced a deleted one', async () => {
   const { store, metadata, check } = fixture()
   const leader = new Leader(store, 2)
   const manifest = leader.manifest([leader.segment(0)])
@@ -133,13 +133,13 @@ test('a check goes on with the manifest that took the place of one that is gone'
   new Leader(store, 1).segment(0)
   metadata.news = () => metadata.tiers.set(LOG, stateOf(manifest, 2))
   assert.equal((await check.ofPartition(LOG, { remove: false })).count, 2)
-  // Where none took its place, the bucket has lost it: nothing can be told, and nothing goes.
+  // If no manifest replaced it, the bucket has lost it. Orphans cannot be identified, so nothing is deleted.
   metadata.news = () => {}
   metadata.tiers.set(LOG, gone)
   await assert.rejects(check.ofPartition(LOG, { remove: true }), ObjectStoreError)
 })
 
-test('of topics that are gone everything goes, once it is sure that they are', async () => {
+test('all objects of a deleted topic are removed, once the deletion is confirmed', async () => {
   const { store, metadata, check, names } = fixture()
   const other = { topicId: OTHER_TOPIC, partition: 0 }
   const kept = new Leader(store, 1).segment(0)
@@ -165,7 +165,7 @@ test('of topics that are gone everything goes, once it is sure that they are', a
   assert.ok(store.objects.has(kept.records))
 })
 
-test('a topic that the metadata may have lost goes only where somebody says so', async () => {
+test('a topic that the metadata may have lost is removed only on request', async () => {
   const { store, check, names } = fixture()
   const leader = new Leader(store, 1, { topicId: OTHER_TOPIC, partition: 0 })
   const late = leader.segment(0)
@@ -179,7 +179,7 @@ test('a topic that the metadata may have lost goes only where somebody says so',
   assert.equal(await remove(false), 1)
 })
 
-test('all partitions are looked through, some at a time', async () => {
+test('all partitions are scanned, page by page', async () => {
   const { store, metadata, check } = fixture()
   for (let partition = 0; partition < 45; partition++) {
     const of = { topicId, partition }
@@ -199,7 +199,7 @@ test('all partitions are looked through, some at a time', async () => {
   assert.equal(store.objects.size, 45)
 })
 
-test('topics that are gone are found among many that are not, some at a time', async () => {
+test('deleted topics are found among many existing ones, page by page', async () => {
   const { store, metadata, check } = fixture()
   const topicIds = Array.from({ length: 30 }, (_, i) => `${OTHER_TOPIC.slice(0, 20)}${10 + i}`)
   for (const id of topicIds) {
@@ -216,6 +216,6 @@ test('topics that are gone are found among many that are not, some at a time', a
   }
   assert.deepEqual(counts, [120, 120])
   assert.equal(store.objects.size, 28 * 120)
-  // One for each topic, however much it holds, one that is empty, and two for each of those that are gone.
+  // One listing per topic regardless of its size, one empty listing, and two for each deleted topic.
   assert.equal(store.calls.filter(({ call }) => call === 'list').length, 30 + 1 + 4)
 })

@@ -1,8 +1,8 @@
-// Objects that nothing leads to: a leader uploaded them and was gone before the metadata heard of them, or their topic was deleted
-// meanwhile. What a bucket lists proves nothing by itself. An object of a partition is an orphan when it was made in an older epoch than
-// the one in force, and the manifest in force does not lead to it: leaders of older epochs are refused from then on, and later manifests
-// lead to nothing older that this one does not lead to. So this holds for every state that was ever committed, also where this node has
-// not heard of the last one.
+// Finds orphans: objects that nothing references, because their leader failed before committing them or their topic was deleted
+// meanwhile. A bucket listing alone proves nothing. A partition's object is an orphan if it was written in an epoch older than the
+// committed one and the committed manifest does not reference it: older epochs are fenced from then on, and later manifests reference
+// no older object that this one does not. The rule therefore holds for every state that was ever committed, even if this node has not
+// seen the latest.
 
 import { asOffset, type LogId } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
@@ -11,7 +11,7 @@ import { partitionFolder, tieredPartitionOf, TOPICS_FOLDER, topicFolder } from '
 import { afterTopic, folderTopic, madeObject } from './orphan-names.ts'
 import type { TierLists } from '../tier-list.ts'
 
-/** Names in memory at once, each some hundred bytes. For each time so many, the lists of the partition are read once. */
+/** The most candidate names held in memory, at a few hundred bytes each. The partition's manifest is read once per such batch. */
 const NAMES_MAX = 50_000
 
 export interface Bucket {
@@ -20,8 +20,8 @@ export interface Bucket {
 }
 
 /**
- * Those of one partition, some at a time. Fails with ObjectStoreError: `not-found` where another manifest than the one of `state` has been
- * in force for some time.
+ * Yields one partition's orphans in batches. Throws ObjectStoreError, with code `not-found` if the manifest of `state` was replaced
+ * some time ago.
  */
 export async function* orphansOf(
   { store, lists }: Bucket,
@@ -41,7 +41,7 @@ export async function* orphansOf(
   if (older.size > 0) yield await withoutThose(older, lists, state.manifest)
 }
 
-/** Without those that the manifest leads to. */
+/** Returns the objects that the manifest does not reference. */
 async function withoutThose(
   objects: Map<string, ListedObject>,
   lists: Bucket['lists'],
@@ -51,7 +51,7 @@ async function withoutThose(
   return [...objects.values()]
 }
 
-/** What was set aside after a loss leads on: people may want it back. */
+/** Yields every name that a manifest references, including through manifests set aside after data loss, which an operator may want back. */
 async function* ledTo(
   lists: Bucket['lists'],
   name: string,
@@ -71,25 +71,25 @@ async function* ledTo(
   for (const manifest of setAside) yield* ledTo(lists, manifest, seen)
 }
 
-/** What the metadata knows of topics, as of some time. */
+/** The topics that this node's possibly stale metadata knows. */
 export interface KnownTopics {
   hasTopic(topicId: string): boolean
-  /** True once this node knows everything that was committed before the call. */
+  /** Resolves to true once this node has applied all metadata that was committed before the call. */
   catchUp(): Promise<boolean>
 }
 
-/** Lists that are asked for before the topics found are told: each may take a while. */
+/** The most list requests per page of results, since each may be slow. */
 const LISTS_MAX = 20
 
 export interface GoneTopics {
   readonly topicIds: readonly string[]
-  /** Where to go on; undefined: these were all. */
+  /** The cursor of the next page, or undefined on the last page. */
   readonly next: string | undefined
 }
 
 /**
- * Topics that have a folder in the bucket, after `after`, and don't exist. A topic is created before anything of it is in the bucket, so
- * one that this node does not know after it has caught up was deleted.
+ * Returns topics that have a folder in the bucket after `after` but do not exist. A topic is created before any of its objects, so
+ * one that this node does not know after catching up was deleted.
  */
 export async function goneTopics(store: Bucket['store'], known: KnownTopics, after?: string): Promise<GoneTopics> {
   const unknown = new Set<string>()
@@ -101,7 +101,7 @@ export async function goneTopics(store: Bucket['store'], known: KnownTopics, aft
       if (topicId !== undefined && !known.hasTopic(topicId)) unknown.add(topicId)
     }
     const last = more ? objects.at(-1)?.name : undefined
-    // One object of a folder is enough.
+    // One object identifies a topic, so skip the rest of its folder.
     const topicId = last === undefined ? undefined : folderTopic(last)
     next = topicId === undefined ? last : afterTopic(topicId)
     if (next === undefined) break
@@ -111,7 +111,7 @@ export async function goneTopics(store: Bucket['store'], known: KnownTopics, aft
   return { topicIds, next }
 }
 
-/** Everything of ours in the topic's folder, some at a time. */
+/** Yields, in batches, all objects in the topic's folder that Chronik wrote. */
 export async function* objectsOfTopic(
   store: Bucket['store'],
   topicId: string,
@@ -121,7 +121,7 @@ export async function* objectsOfTopic(
   }
 }
 
-/** Everything in the partition's folder, some at a time. */
+/** Yields, in batches, all objects in the partition's folder. */
 export const objectsOfPartition = (
   store: Pick<Bucket['store'], 'list'>,
   log: LogId,

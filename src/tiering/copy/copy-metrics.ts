@@ -1,4 +1,4 @@
-// What is counted of copying, by the names of Kafka's metrics of its remote log manager, as far as it has them.
+// Metrics for uploads to tiered storage, named after those of Kafka's remote log manager where it has them.
 
 import type { Counter, Metrics, Pause, Series } from '../../base/metrics/registry.ts'
 
@@ -9,9 +9,9 @@ export interface CopyLag {
 }
 
 export interface CopyReadings {
-  /** Of each partition that is copied here; undefined now and then, where many have been looked at. */
+  /** Yields the upload lag of each partition that this node uploads. An undefined item lets the caller yield to the event loop. */
   readonly lags: () => Iterable<CopyLag | Pause>
-  /** How long something has waited without anything being copied. */
+  /** How long segments have been waiting without any upload succeeding. */
   readonly stalledMs: () => number
 }
 

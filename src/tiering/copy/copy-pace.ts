@@ -1,24 +1,23 @@
-// How fast a node copies: all its partitions share one budget of bytes a second, and make room where clients wait for their records to be
-// written.
+// Throttles a node's uploads to tiered storage. All partitions share one byte rate, and uploads slow down while producers are waiting.
 
 import { type Clock, type Timer, TIMER_MS_MAX, type Timers } from '../../env/env.ts'
 
 /**
- * Before each piece, while clients wait. Copying never gets slower than that: where old records don't leave a disk, it fills up, and then
- * clients wait for good.
+ * The pause before each piece while producers are waiting. Uploads never slow down further, because the disk would fill up and block
+ * producers for good.
  */
 const BUSY_PAUSE_MS = 25
 
 export interface PaceOptions {
   readonly env: { readonly clock: Clock; readonly timers: Timers }
   readonly bytesPerSecond: () => number
-  /** Whether requests to write wait at this moment. */
+  /** Whether produce requests are waiting at the moment. */
   readonly isBusy: () => boolean
 }
 
 export class CopyPace {
   readonly #options: PaceOptions
-  /** By the monotonic clock: what was read before has had its time by then. */
+  /** The monotonic time at which the bytes read so far are within the rate limit again. */
   #freeAtMs = -Infinity
   readonly #waiting = new Map<() => void, Timer>()
 
@@ -26,7 +25,7 @@ export class CopyPace {
     this.#options = options
   }
 
-  /** So many were read: resolves when more may be. */
+  /** Charges `bytes` that were just read to the budget. Resolves when more may be read. */
   async take(bytes: number): Promise<void> {
     const { env, bytesPerSecond, isBusy } = this.#options
     const nowMs = env.clock.monotonicMs()
@@ -42,7 +41,7 @@ export class CopyPace {
     })
   }
 
-  /** Nobody waits any longer: who does sees that copying has ended. */
+  /** Releases all waiters, which then see that uploading has stopped. */
   close(): void {
     for (const [resolve, timer] of this.#waiting) {
       timer.cancel()

@@ -1,6 +1,6 @@
-// Keeps what the bucket has of one partition, as its leader in one epoch: copies sealed segments, and drops those that the log start has
-// passed. One step comes after the other: objects first, then a manifest that lists them, then the change of the metadata that brings it
-// into force. Whatever fails, or is overtaken by another leader, leaves the manifest in force as it was, and some objects to delete.
+// Maintains one partition's tiered data as its leader in one epoch: uploads sealed segments, and drops those below the log start
+// offset. Each change has three steps: write the objects, write a manifest that lists them, then commit that manifest in the
+// metadata. A change that fails or loses to another leader leaves the committed manifest as it was, and some objects to delete.
 
 import { assert } from '../../base/assert.ts'
 import { asOffset, type LeaderEpoch } from '../../base/brand.ts'
@@ -33,12 +33,12 @@ import type { TierRegister } from '../tier-register.ts'
 
 const NOT_RESTING = { upTo: asOffset(-1), sinceMs: 0, untilMs: 0 }
 
-/** This replica does not lead in the epoch any more, or copying ends. */
+/** Thrown when this replica no longer leads in the epoch, or the node is stopping. */
 export class CopyingOver extends Error {
   override readonly name = 'CopyingOver'
 }
 
-/** What of a replica has to be known. */
+/** The parts of a replica's log that uploading needs. */
 export type CopiedLog = Pick<
   ReplicatedLog,
   | 'advanceLogStart'
@@ -65,7 +65,7 @@ export interface TierWriterOptions {
   readonly lists: TierLists
   readonly register: TierRegister
   readonly disposal: Pick<Disposal, 'delete' | 'deleteUnlessInForce'>
-  /** Awaited with what was read. */
+  /** The rate limiter. Awaited with the number of bytes after each read. */
   readonly pace: (bytes: number) => Promise<void>
   readonly onCopied: (segment: TieredSegment) => void
   readonly limits?: TierLimits
@@ -78,11 +78,11 @@ export class TierWriter {
   readonly #manifests: TierManifests
   readonly #limits: TierLimits
   readonly #heldStart: HeldStart
-  /** Copied, and in no manifest that is in force: they go on where that ends. */
+  /** Segments that are uploaded but not in the committed manifest yet. They start where that manifest ends. */
   #copied: readonly TieredSegment[] = []
-  /** Where readers of the first of them may begin. */
+  /** The first readable offset of the first segment in `#copied`. */
   #copiedFrom = asOffset(0)
-  /** There was no segment to copy at this last stable offset. A log may close one without an append, when it writes it to its file. */
+  /** Caches that no segment was ready at the last stable offset `upTo`. It expires, because a log may roll a segment without an append. */
   #resting = NOT_RESTING
   #isOver = false
 
@@ -107,16 +107,16 @@ export class TierWriter {
     })
   }
 
-  /** It leads in its epoch, and knows what is committed. */
+  /** True while this replica is the established leader in the writer's epoch. */
   get leads(): boolean {
     const { log, epoch } = this.#options
     const { role } = log
     if (this.#isOver || role.kind !== 'leader' || role.epoch !== epoch) return false
-    // A later leader may have copied what this log will never have: it has lost nothing by that.
+    // A tier state from a later epoch means this leader is deposed. Records in it that this log lacks are not data loss.
     return role.established && (this.#state()?.epoch ?? epoch) <= epoch
   }
 
-  /** Whether `run` would find something to do. `copies`: more segments are to be copied. */
+  /** Whether `run` has work to do. `copies` is false if uploads of further segments are disabled. */
   isDue(copies: boolean): boolean {
     const logStart = this.#heldStart.offset
     const state = this.#state()
@@ -132,7 +132,7 @@ export class TierWriter {
     return copies && (this.#copied.length > 0 || this.#hasNext())
   }
 
-  /** Of ten thousand partitions most rest: their segments are looked at only now and then. */
+  /** Whether a segment is ready for upload. Most of ten thousand partitions are idle, so their segments are checked only occasionally. */
   #hasNext(): boolean {
     const { clock } = this.#options.env
     const stable = this.#options.transactions.lastStableOffset
@@ -140,7 +140,7 @@ export class TierWriter {
     const { upTo, untilMs } = this.#resting
     if (stable === upTo && clock.monotonicMs() < untilMs) return false
     if (this.#next() !== undefined) return true
-    // A segment may be rolled by time, without a record. The longer the partition has been quiet, the less often that is looked for.
+    // A segment may be rolled by time, without a new record. The longer the partition is idle, the less often that is checked.
     const nowMs = clock.monotonicMs()
     const sinceMs = stable === upTo ? this.#resting.sinceMs : nowMs
     const restMs = Math.min((nowMs - sinceMs) / 2, this.#options.times.restMs)
@@ -149,8 +149,8 @@ export class TierWriter {
   }
 
   /**
-   * Does some of what there is to do, up to a change that is in force; false: there was nothing. Fails with ObjectStoreError, StoreError,
-   * `LogChanged`, `Unsettled`, `Overtaken` and `CopyingOver`; what is in the bucket by then need not be copied again.
+   * Does one unit of work, up to a committed manifest change. Returns false if there was nothing to do. Throws ObjectStoreError,
+   * StoreError, `LogChanged`, `Unsettled`, `Overtaken` and `CopyingOver`. Segments uploaded before a failure are not uploaded again.
    */
   async run(copies: boolean): Promise<boolean> {
     this.#check()
@@ -174,7 +174,7 @@ export class TierWriter {
     try {
       await this.#copy()
     } catch (error) {
-      // One segment can't be read: those before it count all the same.
+      // If one segment cannot be read, still commit the ones uploaded before it.
       const isLocal = error instanceof StoreError || error instanceof LogChanged
       if (isLocal && this.leads) await this.#goOn(inForce)
       throw error
@@ -182,12 +182,12 @@ export class TierWriter {
     return this.#goOn(inForce)
   }
 
-  /** For people. */
+  /** The partition's name for log messages. */
   get name(): string {
     return `${this.#options.topic}-${tieredPartitionOf(this.#options.log.id).partition}`
   }
 
-  /** Closed segments that are not in the bucket. */
+  /** Counts the closed segments that are not uploaded yet. */
   lag(): CopyLag {
     const { log, topic } = this.#options
     const end = this.#copied.at(-1)?.to ?? this.#state()?.end.offset ?? 0
@@ -200,19 +200,19 @@ export class TierWriter {
     return { topic, segments, bytes }
   }
 
-  /** What runs ends at its next step. */
+  /** Makes a running `run` stop at its next step. */
   stop(): void {
     this.#isOver = true
   }
 
-  /** Not while it runs. What is not in force is deleted, once it can't come into force any more. */
+  /** Must not be called during `run`. Deletes uncommitted objects once they can no longer be committed. */
   end(): void {
     this.#isOver = true
     this.#manifests.leave()
     this.#dropCopied()
   }
 
-  // What is in force.
+  // The committed tier state.
 
   #state(): TierState | undefined {
     return this.#options.register.stateOf(this.#options.log.id)
@@ -232,7 +232,7 @@ export class TierWriter {
     }
   }
 
-  /** Where the log start has passed the tier's end, there is nothing to hold. */
+  /** Whether the log contains the tier's end position. Trivially true once the log start offset has passed it. */
   #holds({ end }: Pick<Manifest, 'end'>): boolean {
     const { log } = this.#options
     return end.offset < log.logStart || log.epochs.holds(end, log.logEnd.offset)
@@ -242,13 +242,13 @@ export class TierWriter {
     return this.#options.env.clock.monotonicMs() - this.#manifests.changedMs > this.#options.times.startMs
   }
 
-  /** As manifests name it. */
+  /** The fields that identify this partition in a manifest. */
   get #names(): Parameters<typeof emptyTier>[0] {
     const { clusterId, topic, log } = this.#options
     return { clusterId, topic, ...tieredPartitionOf(log.id) }
   }
 
-  /** Undefined where the bucket has nothing of this log. */
+  /** Loads the committed manifest. Returns undefined if the partition has no tiered data. */
   async #look(): Promise<ManifestInForce | undefined> {
     const { name } = this.#manifests
     const inForce = await this.#manifests.look(({ end }) => {
@@ -262,7 +262,10 @@ export class TierWriter {
     return inForce
   }
 
-  /** The bucket lacks what a majority had given free; this replica lost that with the others. */
+  /**
+   * Advances the log start offset to the adopted manifest's start. A majority had deleted the records below it, and this replica lost
+   * that fact with the others.
+   */
   async #followStart({ start }: Manifest): Promise<void> {
     const { log } = this.#options
     const to = asOffset(Math.min(start, log.highWatermark))
@@ -271,7 +274,7 @@ export class TierWriter {
 
   // Copying.
 
-  /** Fills a batch, as far as there are segments. */
+  /** Uploads segments until the batch is full or none is ready. */
   async #copy(): Promise<void> {
     const { batchBytes, batchSegments } = this.#limits
     let bytes = 0
@@ -288,7 +291,7 @@ export class TierWriter {
     }
   }
 
-  /** What of this replica's segments comes next, where it is sealed and ends at or below the last stable offset. */
+  /** Returns the next part of a local segment to upload. The segment must be sealed and end at or below the last stable offset. */
   #next(): CopiedPart | undefined {
     const { log, transactions } = this.#options
     const { logStart } = log
@@ -300,7 +303,7 @@ export class TierWriter {
     const isFirst = this.#copied.length === 0 && (tier === undefined || tier.segments === 0)
     const end = this.#copied.at(-1)?.to ?? tier?.end.offset ?? 0
     const from = asOffset(isFirst ? Math.max(begin, end) : end)
-    // Everything that is in the bucket is below the log start, and has to go first.
+    // If `from` is below the log start offset, all tiered segments have expired and must be dropped first.
     if (from < logStart || from >= stable) return undefined
     const of = log
       .segments()
@@ -316,7 +319,7 @@ export class TierWriter {
 
   // Manifests.
 
-  /** With what was copied, and without what the log start has passed. */
+  /** Commits a manifest that adds the uploaded segments and drops the expired ones. Returns false if no change is due. */
   async #goOn(inForce: ManifestInForce | undefined): Promise<boolean> {
     const log = this.#view()
     const { lists } = this.#options
@@ -330,7 +333,7 @@ export class TierWriter {
     return this.#bringIntoForce(inForce, next)
   }
 
-  /** A tier without segments goes on wherever the first one begins. */
+  /** Returns the manifest to extend. A tier without segments restarts wherever the first uploaded segment starts. */
   #baseOf(inForce: ManifestInForce | undefined, log: TieredLogView): Manifest {
     const manifest = inForce?.list.manifest
     if (manifest !== undefined && manifest.pages.length + manifest.segments.length > 0) {
@@ -341,7 +344,7 @@ export class TierWriter {
     return { ...emptyTier(this.#names, log, start), garbage, setAside }
   }
 
-  /** The log lost records that are in the bucket: others may come in their place. */
+  /** Truncates the tier after the log has lost records that are in the bucket, since other records may reuse their offsets. */
   async #cut(inForce: ManifestInForce): Promise<boolean> {
     const { name, list } = inForce
     this.#dropCopied()
@@ -357,7 +360,7 @@ export class TierWriter {
     return this.#bringIntoForce(undefined, next, { manifest: name, to: left.end.offset })
   }
 
-  /** `replaced` becomes garbage. */
+  /** Writes and commits `draft`. The `replaced` manifest becomes garbage. */
   async #bringIntoForce(replaced: ManifestInForce | undefined, draft: Manifest, lost?: LostRecords): Promise<boolean> {
     // A manifest gives up only offsets below the log start that a majority holds. What `#cut` leaves out is set aside, not replaced.
     const before = replaced?.list.manifest
@@ -367,7 +370,7 @@ export class TierWriter {
       assert(draft.end.offset >= before.end.offset, () => `${this.name}: the tier would end earlier`)
     }
     await this.#manifests.write(draft, { replaced, lost, copied: this.#copied })
-    // From here on they share the fate of the change.
+    // From here on the pending change owns the uploaded segments.
     this.#copied = []
     await this.#manifests.settle()
     this.#resting = NOT_RESTING

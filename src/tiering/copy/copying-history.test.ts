@@ -1,5 +1,5 @@
-// Whatever happens between any two steps, the manifest in force lists exactly the committed records from its start to its end, and all
-// objects that it names are there. In the end everything that is closed is in the bucket, and nothing else. A longer run:
+// Whatever happens between any two steps, the committed manifest lists exactly the committed records from its start to its end, and
+// all objects that it names exist. In the end the bucket has every closed segment and nothing else. For a longer run:
 // HISTORY_SEEDS=1000 HISTORY_FIRST_SEED=100 node --test src/tiering/copy/copying-history.test.ts
 
 import { test } from 'node:test'
@@ -8,7 +8,7 @@ import { CopyingWorld } from '../testing/copying-world.ts'
 const SEEDS = Number(process.env['HISTORY_SEEDS'] ?? 6)
 const FIRST_SEED = Number(process.env['HISTORY_FIRST_SEED'] ?? 1)
 
-test(`${SEEDS} random histories: the manifest in force is always right`, async () => {
+test(`${SEEDS} random histories: the committed manifest is always correct`, async () => {
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     try {
       await new CopyingWorld(seed).run()

@@ -1,4 +1,4 @@
-// What a node copies, how quickly, in how many requests, and what it tells of that.
+// Tests what a node uploads, how fast, in how many requests, and what it logs and counts.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -20,11 +20,11 @@ interface NodeOptions {
   readonly segmentBytes?: number
   readonly copies?: boolean
   readonly bytesPerSecond?: number
-  /** Lists in memory; absent: all that there are. */
+  /** The size of the manifest cache. If absent, everything stays cached. */
   readonly listItems?: number
 }
 
-/** Leads partitions with closed segments of `segmentBytes`, one for each append. */
+/** A node that leads partitions in which each append closes one segment of `segmentBytes`. */
 class CopyingNode {
   readonly time = new FakeClock()
   readonly store = new MemoryObjects()
@@ -60,7 +60,7 @@ class CopyingNode {
     this.copying.start()
   }
 
-  /** So many closed segments more, of each partition, and one that is open. */
+  /** Adds `segments` closed segments and an open one to each partition. */
   fill(segments: number): void {
     for (const group of this.groups) {
       const isNew = group.end === 0
@@ -77,7 +77,7 @@ class CopyingNode {
   }
 }
 
-test('large segments cost a few requests each, small ones hardly more than their own two', async () => {
+test('large segments cost a few requests each, and small ones little more than their two uploads', async () => {
   for (const [segmentBytes, most] of [
     [70_000, 4.5],
     [1000, 2.3],
@@ -112,7 +112,7 @@ test('uploads stop at the last stable offset, and list every aborted transaction
   await node.copying.close()
 })
 
-test('it keeps to its budget, whatever the number of partitions', async () => {
+test("uploads stay within the node's rate limit for any number of partitions", async () => {
   const node = new CopyingNode({ partitions: 5, segmentBytes: 100_000, bytesPerSecond: 50_000 })
   node.fill(10)
   const copied = (): number => node.metrics.sum('chronik_remote_copy_bytes_total')
@@ -125,7 +125,7 @@ test('it keeps to its budget, whatever the number of partitions', async () => {
   await node.copying.close()
 })
 
-test('while clients wait, it is slower, and gets on', async () => {
+test('uploads slow down but continue while producers are waiting', async () => {
   const node = new CopyingNode({ segmentBytes: 10_000 })
   node.isBusy = true
   node.fill(300)
@@ -137,7 +137,7 @@ test('while clients wait, it is slower, and gets on', async () => {
   await node.copying.close()
 })
 
-test('while the store is away, one call tries it now and then, and a line says so; then it goes on at once', async () => {
+test('during a store outage one probe runs at a time and a warning is logged; then uploads resume at once', async () => {
   const node = new CopyingNode({ partitions: 20 })
   node.fill(2)
   node.store.plan = () => ({ when: 'before', code: 'unavailable' })
@@ -159,7 +159,7 @@ test('while the store is away, one call tries it now and then, and a line says s
   await node.copying.close()
 })
 
-test('one partition whose manifest is gone does not keep the others from being copied', async () => {
+test('a partition whose manifest is missing does not block the uploads of the others', async () => {
   const node = new CopyingNode({ partitions: 3 })
   node.fill(2)
   await node.time.advance(10_000)
@@ -179,7 +179,7 @@ test('one partition whose manifest is gone does not keep the others from being c
   await node.copying.close()
 })
 
-test('with remote.log.copy.disable nothing more is copied, and what is past the log start goes', async () => {
+test('with remote.log.copy.disable nothing more is uploaded, and expired segments are still deleted', async () => {
   const node = new CopyingNode()
   node.fill(5)
   await node.time.advance(10_000)
@@ -197,7 +197,7 @@ test('with remote.log.copy.disable nothing more is copied, and what is past the 
   await node.copying.close()
 })
 
-test('it closes soon, also while the store does not answer, and leaves no timer', async () => {
+test('close returns promptly, even if the store does not respond, and leaves no timer', async () => {
   const node = new CopyingNode()
   node.fill(5)
   node.store.plan = () => new Promise(() => {})
@@ -208,7 +208,7 @@ test('it closes soon, also while the store does not answer, and leaves no timer'
   assert.equal(node.time.timerCount, 0)
 })
 
-test('nothing goes from the bucket before a majority has the log start', async () => {
+test('nothing is deleted from the bucket before a majority has the new log start offset', async () => {
   const node = new CopyingNode()
   node.fill(6)
   await node.time.advance(20_000)
@@ -225,7 +225,7 @@ test('nothing goes from the bucket before a majority has the log start', async (
   await node.copying.close()
 })
 
-test('where somebody emptied the bucket, copying begins anew once the log start has passed what was there', async () => {
+test('after the bucket was emptied, uploads restart once the log start offset has passed the lost segments', async () => {
   const node = new CopyingNode({ listItems: 0 })
   node.fill(5)
   await node.time.advance(10_000)
@@ -247,7 +247,7 @@ test('where somebody emptied the bucket, copying begins anew once the log start 
   await node.copying.close()
 })
 
-test('where the metadata went back to a manifest that is gone, the last one in the bucket takes its place', async () => {
+test('if the metadata is rolled back to a deleted manifest, the newest one in the bucket is adopted', async () => {
   const node = new CopyingNode({ listItems: 0 })
   node.fill(6)
   await node.time.advance(20_000)
@@ -255,7 +255,7 @@ test('where the metadata went back to a manifest that is gone, the last one in t
   const { manifest } = node.register.inForce(node.groups[0]!.leader.id)!
   const later = manifest.replace(/.{16}(?=.json)/, '0123456789abcdef')
   const last = decodeManifest(objects.get(manifest)!, manifest)
-  // Retention had gone on, too.
+  // Retention had advanced as well.
   const [start, segments] = [asOffset(2), last.segments.slice(2)]
   objects.set(later, encodeManifest({ ...last, start, segments }))
   objects.set(later.replace('0123', '4567'), new Uint8Array(10))

@@ -1,5 +1,5 @@
-// A node copies the closed segments of the partitions that it leads to the bucket, and keeps what is there up to date: a few partitions at
-// a time, each in its turn, at the pace that the node allows.
+// Schedules a node's uploads to tiered storage. It uploads the closed segments of the partitions that the node leads and maintains
+// their manifests, a few partitions at a time, round-robin and within the node's rate limit.
 
 import type { LogId } from '../../base/brand.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
@@ -24,10 +24,10 @@ import { Overtaken, Unsettled } from '../tier-manifests.ts'
 import type { TierRegister } from '../tier-register.ts'
 
 const AT_ONCE = 4
-/** The metadata may be without a leader for a moment; longer is worth a line. */
+/** This many failures in a row are not logged, because the metadata quorum may briefly have no leader. */
 const FAILURES_UNTOLD = 3
 const LINE_MS = 3_600_000
-/** What waits for the store then is left alone: it can do no harm. */
+/** How long `close` waits. Store requests still pending after that are abandoned, which is harmless. */
 const CLOSE_MS = 2000
 
 /** A replica on this node, of a topic with remote.storage.enable. */
@@ -35,20 +35,20 @@ export interface CopiedPartition {
   readonly topic: string
   readonly log: CopiedLog
   readonly transactions: LogTransactions
-  /** Unless remote.log.copy.disable: then what is in the bucket is only kept up to date. */
+  /** False with remote.log.copy.disable, in which case the existing tiered data is only maintained. */
   readonly copies: boolean
 }
 
 export interface CopyingOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'log'>
   readonly clusterId: string
-  /** Names in it begin at the folder of the cluster. */
+  /** Object names are relative to the cluster's folder. */
   readonly store: ObjectStore
   readonly lists: TierLists
   readonly register: TierRegister
   readonly partitions: () => Iterable<CopiedPartition>
   readonly bytesPerSecond: () => number
-  /** Whether clients wait at this moment for records to be written. */
+  /** Whether produce requests are waiting at the moment. */
   readonly isBusy: () => boolean
   readonly metrics: Metrics
   readonly limits?: TierLimits
@@ -75,12 +75,12 @@ export class Copying {
   readonly #metrics: CopyMetrics
   readonly #quietLog: QuietLog
   readonly #led = new Map<LogId, Led>()
-  /** Who waited longest is first. */
+  /** Partitions with work to do, longest waiting first. */
   readonly #queue = new Set<Led>()
   readonly #running = new Set<Promise<void>>()
   #lookTimer: Timer | undefined
   #storeTimer: Timer | undefined
-  /** When something was copied last, or began to wait. */
+  /** When an upload last succeeded, or when work began to queue up. */
   #workedMs: number
   #isClosed = false
 
@@ -123,12 +123,12 @@ export class Copying {
     this.#lookLater(0)
   }
 
-  /** Objects of the partition may be missing: this node uploads those again that it has on disk, whether it leads or not. */
+  /** Uploads the partition's missing objects again from this node's disk, whether or not it leads. */
   repair(log: LogId): void {
     this.#repair.request(log)
   }
 
-  /** Resolves when nothing is under way, or soon: what a store takes long for ends by itself, without effect. */
+  /** Resolves when no upload is running, or after `CLOSE_MS`. Slower store requests finish on their own, without effect. */
   async close(): Promise<void> {
     this.#isClosed = true
     this.#lookTimer?.cancel()
@@ -141,7 +141,7 @@ export class Copying {
     this.#disposal.close()
   }
 
-  // Who has something to do.
+  // Finding partitions with work to do.
 
   #lookLater(ms: number): void {
     if (this.#isClosed) return
@@ -213,7 +213,7 @@ export class Copying {
     }
   }
 
-  /** While it runs, it ends by itself, and is let go of then. */
+  /** Stops the partition's writer. A running writer stops by itself and is cleaned up then. */
   #leave(id: LogId, led: Led): void {
     led.writer.stop()
     if (this.#led.get(id) === led) this.#led.delete(id)
@@ -230,7 +230,7 @@ export class Copying {
     this.#queue.add(led)
   }
 
-  // Their turns.
+  // Running the queued partitions.
 
   #begin(): void {
     for (const led of this.#queue) {
@@ -293,7 +293,7 @@ export class Copying {
       this.#outage.failed()
       const message = 'uploads to tiered storage are failing; retrying'
       this.#quietLog.write('warn', 'store', message, fields)
-      // It did nothing wrong: it is next when the store is back.
+      // An outage is not the partition's fault, so it gets no backoff of its own.
       if (isAway) return
     }
     led.notBeforeMs = env.clock.monotonicMs() + pauseMs(led.failures, this.#pace, env.random)
@@ -304,7 +304,7 @@ export class Copying {
     }
   }
 
-  // What is told of it.
+  // Metrics.
 
   #isBehind(): boolean {
     if (this.#queue.size > 0 || this.#running.size > 0) return true

@@ -1,5 +1,5 @@
-// Where a majority has the log start. A leader moves its own first, and may be gone before others hear of it: the next one lets readers
-// begin where it did before, so what they find there has to stay in the bucket until then.
+// Tracks the log start offset that a majority of replicas holds. A leader advances its own first and may fail before the others learn
+// of it. The next leader then serves from the old offset, so those records must stay in the bucket until a majority has the new one.
 
 import { asOffset, type Offset } from '../../base/brand.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
@@ -9,12 +9,12 @@ export class HeldStart {
   #asked = asOffset(0)
   #offset = asOffset(0)
 
-  /** While the replica leads, in one epoch. */
+  /** An instance is valid while the replica leads in one epoch. */
   constructor(log: Pick<ReplicatedLog, 'advanceLogStart' | 'logStart'>) {
     this.#log = log
   }
 
-  /** It follows the replica's own soon. */
+  /** The log start offset that a majority holds. Reading it starts the replication of a newer local one. */
   get offset(): Offset {
     const { logStart } = this.#log
     if (logStart > this.#asked) {

@@ -1,5 +1,5 @@
-// A part of a log on its way into the bucket: exactly the bytes of its record batches, which are read piece by piece while they are sent.
-// On the first way through, the indexes are made and what the manifest says of the segment is found out.
+// The upload body for a range of a log: exactly the bytes of its record batches, read piece by piece while they are sent. The first
+// pass also builds the indexes and the timestamps for the manifest.
 
 import { asOffset, type Offset } from '../../base/brand.ts'
 import type { ByteRange, ObjectBody } from '../../objects/object-store.ts'
@@ -10,12 +10,12 @@ import { INDEX_INTERVAL_BYTES } from '../segment-extras.ts'
 
 const READ_BYTES = 2 * 1024 * 1024
 
-/** The log does not have what was to be sent: its segments are others by now. */
+/** Thrown when the log no longer matches the range being uploaded, because its segments have changed. */
 export class LogChanged extends Error {
   override readonly name = 'LogChanged'
 }
 
-/** Whole batches of the log, where they lie in the object. */
+/** Complete batches read from the log, and their byte position in the object. */
 interface SentPiece {
   readonly position: number
   readonly bytes: number
@@ -24,13 +24,13 @@ interface SentPiece {
 }
 
 export interface BodyRange {
-  /** Of the first batch. */
+  /** The base offset of the first batch. */
   readonly from: Offset
-  /** The log start may lie inside the first batch: this is where the log can be read from. */
+  /** The offset to start reading the log at. It differs from `from` if the log start offset lies inside the first batch. */
   readonly readFrom: Offset
-  /** Exclusive, the end of a batch. */
+  /** Exclusive, and always on a batch boundary. */
   readonly to: Offset
-  /** Of all batches in it. */
+  /** The total size of the range's batches. */
   readonly bytes: number
 }
 
@@ -42,11 +42,11 @@ export class SegmentBody implements ObjectBody {
   readonly #log: Pick<ReplicatedLog, 'id' | 'read'>
   readonly #range: BodyRange
   readonly #pace: (bytes: number) => Promise<void>
-  /** Where reads began, ascending: who must send a part once more goes on from there. */
+  /** The positions at which reads started, ascending. A retried upload part resumes from one of them. */
   readonly #reads: { readonly position: number; readonly from: Offset }[]
   #piece: SentPiece
 
-  /** `pace` is awaited with what was read, and throws where this has to end. */
+  /** `pace` is awaited with the number of bytes after each read, and throws to cancel the upload. */
   constructor(log: Pick<ReplicatedLog, 'id' | 'read'>, range: BodyRange, pace: (bytes: number) => Promise<void>) {
     this.#log = log
     this.#range = range
@@ -77,14 +77,14 @@ export class SegmentBody implements ObjectBody {
     return parts
   }
 
-  /** Reads on, or from the last place before `at` where a read began. */
+  /** Reads the next piece, or goes back to the last known read position before `at`. */
   async #readPiece(at: number): Promise<void> {
     const goesOn = { position: this.#piece.position + this.#piece.bytes, from: this.#piece.next }
     const known = this.#reads.findLast(({ position }) => position <= at)!
     const begin = goesOn.position <= at && goesOn.position >= known.position ? goesOn : known
     const { to } = this.#range
     const read = await this.#log.read({ from: begin.from, below: to, maxBytes: READ_BYTES })
-    // What is read again, for a checksum before it is sent or to be sent once more, has had its share of the pace.
+    // Bytes that are read again, after a checksum pass or for a retry, were already charged to the rate limit.
     await this.#pace(begin.position >= this.index.coveredTo ? read.bytes : 0)
     const end = begin.position + read.bytes
     if (read.bytes === 0 || end > this.bytes || (read.next === to) !== (end === this.bytes)) {
@@ -119,7 +119,7 @@ export class SegmentBody implements ObjectBody {
   }
 }
 
-/** What lies between two offsets, of which the first may be inside a batch: the whole of it is taken. */
+/** Reads a range once to find its size and first offset. If it starts inside a batch, the whole batch is included. */
 export async function measured(
   log: Pick<ReplicatedLog, 'read'>,
   range: Pick<BodyRange, 'readFrom' | 'to'>,

@@ -34,9 +34,9 @@ export interface SegmentRepairOptions {
   readonly store: Pick<ObjectStore, 'get' | 'put'>
   readonly lists: Pick<TierLists, 'open'>
   readonly register: Pick<TierRegister, 'stateOf'>
-  /** Undefined: this node has none, or must not upload it. */
+  /** Returns undefined if this node has no replica, or must not upload it. */
   readonly replicaOf: (log: LogId) => LocalReplica | undefined
-  /** Awaited with what was read. */
+  /** The rate limiter. Awaited with the number of bytes after each read. */
   readonly pace: (bytes: number) => Promise<void>
   readonly onRepaired: () => void
 }
@@ -46,7 +46,7 @@ class RepairEnded extends Error {}
 export class SegmentRepair {
   readonly #options: SegmentRepairOptions
   readonly #quietLog: QuietLog
-  /** The first one is being repaired. */
+  /** The partitions to repair. The first is in progress. */
   readonly #queue = new Set<LogId>()
   #isClosed = false
 
@@ -56,7 +56,10 @@ export class SegmentRepair {
     this.#quietLog = new QuietLog({ clock, log, intervalMs: LOG_INTERVAL_MS })
   }
 
-  /** Checks all segments of the partition that are on this node's disk, in the background. What fails waits for the next request. */
+  /**
+   * Checks, in the background, all of the partition's segments that are on this node's disk. A failed repair waits for the next
+   * request.
+   */
   request(log: LogId): void {
     const isIdle = this.#queue.size === 0
     this.#queue.add(log)
@@ -102,7 +105,7 @@ export class SegmentRepair {
     )
     const extrasProblem = ofExtras ?? (await abortedListProblem(store, segment))
     const { from, to, bytes } = segment
-    // It fails before its last byte unless the local batches have exactly the offsets and the size that the manifest records.
+    // The body fails before its last byte unless the local batches have exactly the offsets and size in the manifest.
     const body = new SegmentBody(replica.log, { from, readFrom: from, to, bytes }, async (read) => {
       await pace(read)
       if (this.#isClosed) throw new RepairEnded()
@@ -157,7 +160,10 @@ async function abortedListProblem(
   }
 }
 
-/** Without the producer snapshot, which is optional and which this replica may no longer have. Fails with LogChanged, StoreError. */
+/**
+ * Rebuilds a segment's extras without the producer snapshot, which is optional and which this replica may no longer have. Throws
+ * LogChanged, StoreError.
+ */
 async function extrasOf(
   { log, transactions }: LocalReplica,
   { from, to, aborted: expected }: TieredSegment,

@@ -1,4 +1,4 @@
-// A segment gets to the bucket as it is in the log: over a real store on a simulated disk.
+// A segment reaches the bucket exactly as it is in the log. Uses a real log store on a simulated disk.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -51,7 +51,7 @@ const bytesOf = (world: World, log: StoredLog, of: Pick<SegmentInfo, 'baseOffset
     .do(Promise.resolve(log.read({ from: of.baseOffset, below: of.endOffset, maxBytes: 1e7 })))
     .then(({ chunks }) => Buffer.concat(chunks))
 
-test('a segment becomes an object with its records, and one with its indexes and what is known of producers', async () => {
+test('a segment becomes one object with its records, and one with its indexes and producer snapshot', async () => {
   const { world, log, store, run } = await filled()
   const [first, second, ...others] = log.segments()
   assert.ok(first !== undefined && second !== undefined && others.length > 0)
@@ -79,7 +79,7 @@ test('a segment becomes an object with its records, and one with its indexes and
   assert.equal((await run(first)).from, 0)
 })
 
-test('it begins where the last one ended, also inside a segment of this replica', async () => {
+test('an upload starts where the previous one ended, even inside a local segment', async () => {
   const { world, log, store, run } = await filled()
   const [, second] = log.segments()
   const from = asOffset(second!.baseOffset + 5)
@@ -115,7 +115,7 @@ test('a segment with too many abort markers is uploaded in parts, each with its 
   await assert.rejects(run(first!), /the last stable offset is below/)
 })
 
-test('parts that are read again, to be sent once more, are the same and cost nothing of the budget', async () => {
+test('parts that are read again for a retry are identical and do not count against the rate limit', async () => {
   const { store, run, log, paced } = await filled()
   const [first] = log.segments()
   const whole = await run(first!)
@@ -137,7 +137,7 @@ test('parts that are read again, to be sent once more, are the same and cost not
   assert.ok(Buffer.from(extras).equals(store.objects.get(again.extras)!))
 })
 
-test('where the log has other segments by now, it fails, and works the next time', async () => {
+test("an upload fails if the log's segments have changed, and succeeds on the next attempt", async () => {
   const { log, failed, run } = await filled()
   const [first] = log.segments()
   await assert.rejects(run({ ...first!, bytes: first!.bytes - 10 }), LogChanged)

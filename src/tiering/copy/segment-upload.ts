@@ -1,4 +1,4 @@
-// Copies one part of a log into the bucket: its records, and beside them what belongs to it.
+// Uploads one part of a log to the bucket as two objects: the records, and the extras (indexes and producer snapshot).
 
 import { asOffset, type Offset } from '../../base/brand.ts'
 import type { ObjectBody, ObjectStore } from '../../objects/object-store.ts'
@@ -11,15 +11,15 @@ import type { NewObjectNames } from '../object-names.ts'
 import { type BodyRange, LogChanged, measured, SegmentBody } from './segment-body.ts'
 import { encodeExtras } from '../segment-extras.ts'
 
-/** Of the log's own segment, all, or what comes after the end of the last one in the bucket: that was copied by another replica. */
+/** The range to upload: a whole local segment, or its remainder after a tiered segment that another replica uploaded. */
 export interface CopiedPart {
   readonly from: Offset
   readonly of: SegmentInfo
-  /** Nothing comes before it in the bucket: it may begin with a batch that readers see the end of. */
+  /** True for the tier's first segment, whose first batch may start below the log start offset. */
   readonly isFirst: boolean
 }
 
-/** What an upload has to know of a partition's transactions. */
+/** The transaction state of a partition that an upload needs. */
 export interface LogTransactions {
   /** Undefined while the partition's producer state is loading. */
   readonly lastStableOffset: Offset | undefined
@@ -37,15 +37,15 @@ export interface SegmentUploadOptions {
   readonly abortMarkersMax?: number
   readonly store: Pick<ObjectStore, 'put'>
   readonly names: Pick<NewObjectNames, 'segment'>
-  /** Awaited with what was read; throws where copying has to end. */
+  /** The rate limiter. Awaited with the number of bytes after each read, and throws to cancel the upload. */
   readonly pace: (bytes: number) => Promise<void>
-  /** What was written, maybe, before it failed. */
+  /** Called after a failure with the names of the objects that may have been written. */
   readonly onFailed: (names: readonly string[]) => void
 }
 
 export class SegmentUpload {
   readonly #options: SegmentUploadOptions
-  /** Reading once gave other sizes than the log says. */
+  /** Set once a read has disagreed with the log's segment sizes. Every range is then measured before its upload. */
   #measuresAll = false
 
   constructor(options: SegmentUploadOptions) {
@@ -67,7 +67,7 @@ export class SegmentUpload {
     }
   }
 
-  /** Where the upload ends, and the aborted transactions that overlap it. */
+  /** Returns the offset at which the upload ends, and the aborted transactions that overlap it. */
   async #abortedIn({ from, of }: CopiedPart) {
     const { log, transactions, abortMarkersMax = ABORT_MARKERS_MAX } = this.#options
     const all = await transactions.abortedIn(from, of.endOffset)

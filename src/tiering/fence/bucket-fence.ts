@@ -33,19 +33,19 @@ export type FenceStatus =
 /** The cluster's metadata, as applied on this node. */
 export interface LeaseMetadata {
   readonly lease: BucketLease | undefined
-  /** The feature level allows a lease. */
+  /** True if the cluster's feature level supports the lease. */
   readonly supportsLease: boolean
   readonly hasTiers: boolean
   readonly nodeCount: number
   /** True once this node has applied everything that was committed before the call. */
   catchUp(): Promise<boolean>
-  /** True: committed, and applied on this node. */
+  /** Resolves to true once the change is committed and applied on this node. */
   change(change: BucketLeaseChange): Promise<boolean>
 }
 
 export interface BucketFenceOptions {
   readonly env: Pick<Env, 'clock' | 'log' | 'random' | 'timers'>
-  /** The cluster's folder, unguarded. */
+  /** The cluster's folder in the store, accessed without the fence. */
   readonly store: MarkerStore
   readonly metadata: LeaseMetadata
   readonly mark: Pick<DirectoryMark, 'adopt' | 'isCopy'>
@@ -56,10 +56,10 @@ export interface BucketFenceOptions {
 
 /** A running cluster renews within two intervals, even if the node that renewed last has just died. */
 const TAKEOVER_INTERVALS = 2.5
-/** How often in one interval a waiting operation looks at the status. */
+/** How many times per renewal interval a waiting operation polls the status. */
 const POLLS_PER_INTERVAL = 15
 const ATTEMPTS_MAX = 5
-/** Where old markers can't be deleted, periodic renewals stop at this many. A restart still adds one. */
+/** If old markers cannot be deleted, periodic renewals stop at this many markers. A restart still adds one. */
 const MARKERS_MAX = 8
 const ID_BYTES = 8
 const LOG_INTERVAL_MS = 3_600_000
@@ -81,17 +81,17 @@ export class BucketFence {
   readonly #options: BucketFenceOptions
   readonly #quietLog: QuietLog
   #status: FenceStatus = OPEN
-  /** When the check behind `#status` began, and the generation that it saw. */
+  /** When the check that produced `#status` began, and the generation that it saw. */
   #checked: { readonly atMs: number; readonly generation: number } | undefined
-  /** The cluster's generation when this process first looked. A later one shows that the cluster holds the lease. */
+  /** The lease generation at this process's first check. A later generation proves that the cluster holds the lease. */
   #first: { readonly atMs: number; readonly generation: number } | undefined
-  /** At the end of the previous tick: if it is unchanged at the next, no other node renews. */
+  /** The generation at the end of the previous tick. If it is unchanged at the next tick, no other node is renewing. */
   #tickGeneration = 0
-  /** Something was to be written or deleted, so the cluster needs a lease even without tiers. */
+  /** True once a write or deletion was requested, so the cluster needs a lease even without tiered partitions. */
   #isNeeded = false
-  /** Checks and claims run one after the other. */
+  /** The tail of the promise chain that serializes checks and claims. */
   #last: Promise<unknown> = Promise.resolve()
-  /** A check that has not begun, which callers share. */
+  /** A queued check that has not started yet, which callers share. */
   #queued: Promise<FenceStatus> | undefined
   #timer: Timer | undefined
   #isClosed = false
@@ -110,7 +110,7 @@ export class BucketFence {
     )
   }
 
-  /** As of the last check. */
+  /** Whether the last check found this node fenced. */
   get isFenced(): boolean {
     return this.#status.state === 'fenced'
   }
@@ -125,8 +125,8 @@ export class BucketFence {
   }
 
   /**
-   * Resolves when the operation may go to the store, which takes a while after a restart of the whole cluster. A deletion is admitted only
-   * by a check that began after this call. Fails with ObjectStoreError: `refused` where the node is fenced.
+   * Resolves when the operation may go to the store, which takes a while after a restart of the whole cluster. A deletion is admitted
+   * only by a check that began after this call. Throws ObjectStoreError, with code `refused` if the node is fenced.
    */
   async admit(operation: 'write' | 'delete'): Promise<void> {
     this.#isNeeded = true
@@ -152,7 +152,7 @@ export class BucketFence {
     }
   }
 
-  /** Looks at the bucket now. Fails with ObjectStoreError. */
+  /** Checks the lease markers in the bucket now. Throws ObjectStoreError. */
   check(): Promise<FenceStatus> {
     this.#queued ??= this.#inTurn(() => {
       this.#queued = undefined
@@ -161,14 +161,14 @@ export class BucketFence {
     return this.#queued
   }
 
-  /** Takes the lease on an operator's word, which fences every other copy. Fails with ObjectStoreError. */
+  /** Takes the lease at an operator's request, which fences every other copy of the cluster. Throws ObjectStoreError. */
   claim(): Promise<FenceStatus> {
     const { env, store, metadata } = this.#options
     return this.#inTurn(async () => {
       await this.#begin()
       if (!metadata.supportsLease) throw new ObjectStoreError('refused', TOO_EARLY)
       const markers = await listMarkers(store)
-      // One generation is skipped: the holder may be renewing at this moment.
+      // Skip one generation, because the current holder may be renewing at this moment.
       const generation = Math.max(newestGeneration(markers), this.#generation) + 2
       const lease = await this.#commit(metadata.lease, generation)
       if (lease === undefined) throw unavailable('the claim was not committed; try again')
@@ -220,7 +220,7 @@ export class BucketFence {
     this.#tickGeneration = this.#generation
   }
 
-  /** Without a mark, a copy that is taken before the first lease could take that lease and fence the original. */
+  /** Marks the data directory early. Otherwise a copy made before the first lease could take that lease and fence the original. */
   async #markOriginal(): Promise<void> {
     const { mark, metadata } = this.#options
     if (this.#isClosed || !metadata.supportsLease) return
@@ -259,8 +259,8 @@ export class BucketFence {
       if (!metadata.supportsLease || !this.#wantsLease) return conclude(OPEN)
       if (generation > first.generation) {
         await this.#onDisk(() => mark.adopt())
-        // Where the bucket shows a renewal that this process has seen, the lease holds without a further write. A full store takes
-        // none, and only deletions free it.
+        // If the bucket shows a renewal that this process has seen, the lease holds without another write. That matters for a full
+        // store, which accepts no writes until deletions free it.
         const isHeld = newestGeneration(markers) > first.generation
         if (isHeld && (hasWriteFailed || !renews)) return conclude(OPEN)
         try {
@@ -277,7 +277,7 @@ export class BucketFence {
       }
       const waited = (atMs - first.atMs) / (TAKEOVER_INTERVALS * renewMs)
       if (await this.#onDisk(() => mark.isCopy())) {
-        // A node whose directory is no copy may yet renew, after its own wait.
+        // A node whose directory is not a copy may still renew, after its own wait.
         if (metadata.nodeCount > 1 && waited < 2) return conclude(WAITING)
         const cause = 'This cluster was started from copies of its data directories.'
         return conclude({ state: 'fenced', reason: `${cause} ${REMEDY}` })
@@ -294,7 +294,7 @@ export class BucketFence {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const before = this.#generation
       const markers = await listMarkers(store)
-      // A marker is committed before it is written, so metadata that is caught up after the listing knows all of its own.
+      // A marker is committed before it is written, so metadata that is caught up after the listing knows all of this cluster's markers.
       if (foreignMarker(markers, metadata.lease) !== undefined) await this.#catchUp()
       this.#requireRunning()
       const { lease } = metadata
@@ -310,9 +310,9 @@ export class BucketFence {
     throw unavailable('the bucket lease could not be read: every listing of the bucket was out of date')
   }
 
-  /** False: another node was first, or the outcome is unknown. */
+  /** Returns false if another node renewed first, or the outcome is unknown. */
   async #renew(lease: BucketLease | undefined, listed: readonly Marker[]): Promise<boolean> {
-    // First the current marker, so that failed writes never leave the bucket more than one generation behind.
+    // Publish the current marker first, so that failed writes never leave the bucket more than one generation behind.
     const markers = await this.#publish(lease, listed)
     const renewed = await this.#commit(lease, (lease?.generation ?? 0) + 1)
     await this.#publish(renewed, markers)

@@ -28,7 +28,7 @@ export class DirectoryMark {
     this.#state ??= await this.#read()
     if (this.#state === 'own') return
     const disk = this.#disk
-    // The number is known only once the file exists, and the rename keeps it.
+    // The inode number is known only once the file exists, and the rename preserves it.
     await writeFileWhole(disk, this.#directory, MARK_FILE, new Uint8Array(), async () => {
       const temporary = `${this.#directory}/${MARK_FILE}.tmp`
       const content = contentOf(await disk.fileId(temporary))

@@ -37,7 +37,7 @@ export async function listMarkers(store: MarkerStore): Promise<readonly Marker[]
 export const newestGeneration = (markers: readonly Marker[]): number =>
   markers.reduce((newest, { generation }) => Math.max(newest, generation), 0)
 
-/** A marker of the newest generation that is not one of the lease's renewals. Older markers are superseded, whoever wrote them. */
+/** Returns a marker of the newest generation that this cluster's lease did not write. Older markers are superseded, whoever wrote them. */
 export function foreignMarker(markers: readonly Marker[], lease: BucketLease | undefined): Marker | undefined {
   const newest = newestGeneration(markers)
   const ownId = lease?.ids[lease.generation - newest]
@@ -63,7 +63,7 @@ export async function publishMarker(
     if (others.length > 0) await store.delete(others.map((marker) => marker.name))
     return [own]
   } catch (error) {
-    // Credentials may lack the permission to delete, which the store's check reports. Superseded markers mislead nobody.
+    // The credentials may lack the permission to delete, which the store check reports. Superseded markers are harmless.
     if (error instanceof ObjectStoreError && error.code === 'refused') return [...others, own]
     throw error
   }

@@ -1,6 +1,6 @@
-// Ranges of objects on this node's disk, so that they need not be fetched again. Nothing here is ever synced, and a start empties the
-// folder: what is read back is checked by who reads it, as what comes from the bucket is. Records that clients write need the disk more:
-// the files go before it is short of room.
+// The on-disk cache of object ranges, which saves fetching them again. Nothing is ever synced and startup empties the folder. Readers
+// verify cached data just as they verify data from the bucket. Log writes have priority, so cache files are deleted before the disk
+// runs short of space.
 
 import { messageOfError } from '../../base/error-text.ts'
 import type { Disk } from '../../env/disk.ts'
@@ -10,10 +10,10 @@ import { isDiskError, unlinkIfThere } from '../../storage/files.ts'
 type CacheEnv = Pick<Env, 'disk' | 'timers' | 'log'>
 
 export interface CacheFilesOptions {
-  /** Absolute; made where it is missing. Nothing else may be in it. */
+  /** An absolute path, created if missing. It must contain nothing else. */
   readonly directory: string
   readonly bytesMax: number
-  /** What the file system must have free beside the files. Default: `FREE_BYTES_MIN`. */
+  /** The free space that the cache must leave on the file system. Default: `FREE_BYTES_MIN`. */
   readonly freeBytesMin?: number
 }
 
@@ -22,11 +22,11 @@ interface CacheFile {
   readonly bytes: number
 }
 
-/** Four times what storage keeps free for itself. */
+/** Four times the free space that the log storage reserves. */
 const FREE_BYTES_MIN = 1024 ** 3
-/** How often the free room is looked at while there are files. */
+/** How often the free disk space is checked while the cache has files. */
 const LOOK_MS = 2_000
-/** After a failure. */
+/** How long writes pause after a failure. */
 const PAUSE_MS = 30_000
 
 export class CacheFiles {
@@ -36,9 +36,9 @@ export class CacheFiles {
   readonly #files = new Map<string, CacheFile>()
   #bytes = 0
   #names = 0
-  /** Whether it writes, or must not. */
+  /** True while a write is in progress, or writes are not allowed. */
   #isBusy = true
-  /** Of what another process left. */
+  /** True once the files of an earlier process have been deleted. */
   #isEmptied = false
   #look: Timer | undefined
   #pause: Timer | undefined
@@ -49,7 +49,7 @@ export class CacheFiles {
     this.#options = { freeBytesMin: FREE_BYTES_MIN, ...options }
   }
 
-  /** Removes what another process left. Until then nothing is written. Never rejects. */
+  /** Deletes the files of an earlier process. Nothing is written until that is done. Never rejects. */
   async open(): Promise<void> {
     const { disk } = this.#env
     const { directory, bytesMax } = this.#options
@@ -74,17 +74,17 @@ export class CacheFiles {
     return this.#files.has(key)
   }
 
-  /** Whether it would write now. A cache need not keep everything, and one write at a time leaves the disk to others. */
+  /** Whether a write would be accepted now. A cache need not keep everything, and one write at a time limits its disk load. */
   get takes(): boolean {
     return !this.#isBusy && !this.#closed
   }
 
-  /** It takes something, now or soon. */
+  /** Whether writes are accepted, now or once the current one finishes. */
   get isWorking(): boolean {
     return this.#isEmptied && this.#pause === undefined && !this.#closed && this.#options.bytesMax > 0
   }
 
-  /** Only while it `takes`. Never rejects; what there is no room for is not kept. */
+  /** Call only while `takes` is true. Never rejects, and drops the content if there is no space. */
   async write(key: string, content: Uint8Array): Promise<void> {
     const { disk } = this.#env
     const { directory, bytesMax } = this.#options
@@ -104,7 +104,7 @@ export class CacheFiles {
     }
   }
 
-  /** Undefined where it is not there, or can't be read. Never rejects. */
+  /** Returns undefined if the entry is missing or unreadable. Never rejects. */
   async read(key: string): Promise<Uint8Array | undefined> {
     const found = this.#files.get(key)
     if (found === undefined) return undefined
@@ -119,7 +119,7 @@ export class CacheFiles {
         await file.close()
       }
     } catch (error) {
-      // It may have made room meanwhile.
+      // The file may have been evicted meanwhile.
       if (!isDiskError(error, 'ENOENT')) this.#failed(error)
     }
     await this.remove(key)
@@ -152,7 +152,7 @@ export class CacheFiles {
     }
   }
 
-  /** Whether the file system has room for so much more; gives up files until it has. */
+  /** Whether the file system has space for `bytes` more. If not, evicts files to free it and pauses writes. */
   async #isRoomy(bytes: number): Promise<boolean> {
     const { directory, freeBytesMin } = this.#options
     const missing = freeBytesMin + bytes - (await this.#env.disk.freeBytes(directory))

@@ -1,4 +1,4 @@
-// The bounds of the cache, and whose turn it is.
+// Tests the cache's size limits and the fairness of its requests.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -46,7 +46,7 @@ function opened({ memoryParts = 8, diskParts = 20, requestsMax = 2, getMs = 100 
     store.objects.set(name, new Uint8Array(PART).fill(name.length))
     return { name, from: 0, to: PART }
   }
-  /** Resolves with how many bytes came. */
+  /** Resolves to the number of bytes read. */
   const read = async (name: string, caller: string): Promise<number> => {
     let bytes = 0
     await cache.read(part(name), caller, ({ length }) => void (bytes = length))
@@ -88,7 +88,7 @@ test('memory and disk stay within their bounds, and what is on disk is not fetch
   assert.equal(world.asked().length, 61)
 })
 
-test('a disk without room makes the cache smaller, and a disk that is short of it is given its room back', async () => {
+test('a full disk shrinks the cache, and the cache frees its files when disk space runs low', async () => {
   const world = opened()
   const { cache, files, host, settle } = world
   await settle(files.open())
@@ -115,7 +115,7 @@ test('a disk without room makes the cache smaller, and a disk that is short of i
   assert.ok(files.bytes >= 10 * PART)
 })
 
-test('a start empties the folder', async () => {
+test('startup empties the cache folder', async () => {
   const world = opened()
   await world.settle(world.env.disk.makeDirectory('/data/cache'))
   const file = await world.settle(world.env.disk.open('/data/cache/0', 'create'))
@@ -124,7 +124,7 @@ test('a start empties the folder', async () => {
   assert.deepEqual(await world.settle(world.env.disk.list('/data/cache')), [])
 })
 
-test('no more requests at a time than allowed, and who asks for much keeps nobody else waiting', async () => {
+test('concurrent requests are bounded, and a heavy reader does not starve the others', async () => {
   const world = opened({ memoryParts: 100 })
 
   const greedy = Array.from({ length: 30 }, (_, i) => world.read(`greedy${i}`, 'greedy'))
@@ -135,29 +135,29 @@ test('no more requests at a time than allowed, and who asks for much keeps nobod
   assert.equal(world.running.most, 2)
 })
 
-test('what somebody waits for goes before what is read ahead, which leaves room for others', async () => {
+test('awaited reads take priority over read-ahead, which leaves memory for other reads', async () => {
   const world = opened({ requestsMax: 1 })
   const { cache } = world
   for (let i = 0; i < 20; i++) cache.readAhead(world.part(`ahead${i}`), 'a')
   await world.settle(world.read('now', 'b'))
   assert.deepEqual(world.asked().slice(0, 2), ['ahead0', 'now'])
   await world.pass(2000)
-  // Half of the memory, until somebody comes for it.
+  // Read-ahead stops at half of the memory until a reader consumes it.
   assert.equal(world.asked().length, 5)
   await world.settle(world.read('ahead0', 'a'))
   await world.pass(1000)
   assert.equal(world.asked().length, 6)
-  // One that waits for its turn has it at once when it is wanted.
+  // A queued read-ahead starts at once when a reader needs it.
   await world.settle(world.read('ahead15', 'a'))
   assert.equal(world.asked().at(-1), 'ahead15')
-  // Nobody does: others may read ahead all the same.
+  // If no reader consumes it, other read-ahead may proceed after a while.
   await world.pass(5000)
   cache.readAhead(world.part('later'), 'b')
   await world.pass(5000)
   assert.ok(world.asked().includes('later'))
 })
 
-test('a request that fails is not remembered', async () => {
+test('a failed request is not cached', async () => {
   const world = opened()
   world.store.plan = () => ({ when: 'before', code: 'unavailable' })
   world.cache.readAhead(world.part('a'), 'a')

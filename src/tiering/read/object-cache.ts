@@ -1,8 +1,8 @@
-// What readers fetched from the bucket, for all partitions of a node: ranges of objects, a few in memory and more on disk. Whoever asks for
-// the same range at the same time shares one request. Objects never change, so nothing here grows old; and nothing here is trusted: who
-// reads it checks it, and has it forgotten where it is wrong.
+// The node-wide cache of object ranges fetched from the bucket, with a few in memory and more on disk. Concurrent reads of the same
+// range share one request. Objects are immutable, so entries never go stale. Entries are not trusted either: readers verify them and
+// evict the corrupt ones.
 //
-//   fetched → in memory → read to its end → on disk, if that has nothing else to do → gone
+//   fetched → in memory → fully read → on disk, if the disk is idle → evicted
 
 import type { Clock } from '../../env/env.ts'
 import { type ByteRange, type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
@@ -10,7 +10,7 @@ import type { CacheFiles } from './cache-files.ts'
 import { type ObjectRequest, ObjectRequests } from './object-requests.ts'
 import type { TierReadMetrics } from './read-metrics.ts'
 
-/** Of an object whose size is known. */
+/** A byte range of an object whose size is known. */
 export interface ObjectPart {
   readonly name: string
   readonly from: number
@@ -24,38 +24,38 @@ export interface ObjectCacheOptions {
   readonly clock: Clock
   readonly metrics: TierReadMetrics
   readonly memoryBytesMax: number
-  /** It may change. */
+  /** The limit on concurrent store requests, which may change at runtime. */
   readonly requestsMax: () => number
 }
 
 interface Kept {
   readonly part: ObjectPart
   readonly content: Uint8Array
-  /** It was read ahead, and nobody has come for it yet. */
+  /** True if the part was read ahead and no reader has used it yet. */
   isUnread: boolean
   readonly sinceMs: number
   isBeingSaved: boolean
   isWrong: boolean
 }
 
-/** Copies what it needs, at once: the memory is used for something else afterwards. */
+/** Receives a part's content. It must copy what it needs synchronously, because the memory is released afterwards. */
 export type UsePart = (content: Uint8Array) => void
 
 interface Coming {
-  /** It is here, and was used by all of these. */
+  /** Resolves once the part has arrived and all `users` have been called. */
   readonly used: Promise<void>
   readonly users: UsePart[]
-  /** Undefined where it comes from the disk. */
+  /** The store request, or undefined if the part is being read from disk. */
   readonly request: ObjectRequest | undefined
 }
 
 /**
- * What was read to its end may never be wanted again, and a disk that is busy with it makes producers wait. So of what streams through
- * faster, only a part is kept.
+ * The rate limit for saving fully read parts to disk. They may never be needed again, and a busy disk delays producers, so only some
+ * parts of a faster stream are kept.
  */
 const SPENT_BYTES_PER_MS = 32 * 1024
 
-/** Whoever it was read ahead for has stopped, or has time to have it from the disk. */
+/** After this long, an unused read-ahead part stops counting as unread: its reader has stopped, or is slow enough to read from disk. */
 const UNREAD_MS_MAX = 5_000
 
 export class ObjectCache {
@@ -64,15 +64,15 @@ export class ObjectCache {
   readonly #coming = new Map<string, Coming>()
   /** Least recently used first. */
   readonly #kept = new Map<string, Kept>()
-  /** Of these everything was read: they go first. */
+  /** Parts that were read to their end, which are evicted first. */
   readonly #spent = new Map<string, Kept>()
   #keptBytes = 0
   #comingBytes = 0
-  /** On its way from memory to the disk: at most one part at a time. */
+  /** The bytes being written from memory to disk, at most one part at a time. */
   #savingBytes = 0
-  /** When a part that was read to its end may go to the disk again. */
+  /** The earliest time at which the next fully read part may be saved to disk. */
   #spentFromMs = 0
-  /** Read ahead: what is here and what is on its way. */
+  /** The read-ahead bytes that no reader has used yet, cached or in flight. */
   #unreadBytes = 0
 
   constructor(options: ObjectCacheOptions) {
@@ -84,13 +84,13 @@ export class ObjectCache {
     })
   }
 
-  /** Whether reading it takes no more than memory. */
+  /** Whether the part is in memory. */
   isHere(part: ObjectPart): boolean {
     const key = keyOf(part)
     return this.#kept.has(key) || this.#spent.has(key)
   }
 
-  /** Resolves once `use` was called. `caller`: those who ask take turns. Fails with ObjectStoreError. */
+  /** Resolves once `use` has been called with the part. Requests are queued fairly by `caller`. Throws ObjectStoreError. */
   async read(part: ObjectPart, caller: string, use: UsePart): Promise<void> {
     const { metrics } = this.#options
     const key = keyOf(part)
@@ -108,17 +108,17 @@ export class ObjectCache {
     return this.#timed(used)
   }
 
-  /** Fetches what will be wanted soon, as far as there is room for it. */
+  /** Prefetches a part that will be needed soon, as memory allows. */
   readAhead(part: ObjectPart, caller: string): void {
     const key = keyOf(part)
     if (this.isHere(part) || this.#coming.has(key) || this.#options.files.has(key)) return
     const { used, request } = this.#fetch(key, part)
-    // Whoever comes for it asks again.
+    // Ignore a failure, because a reader that needs the part fetches it again.
     used.catch(() => {})
     if (request !== undefined) this.#requests.addAhead(caller, request)
   }
 
-  /** A whole object, of some MB at most, which is not kept here. */
+  /** Fetches a whole object of at most a few MB, without caching it. */
   fetch(name: string, caller: string): Promise<Uint8Array> {
     const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>()
     this.#requests.addAwaited(caller, {
@@ -131,7 +131,7 @@ export class ObjectCache {
     return this.#timed(promise)
   }
 
-  /** Everything of it was read; others may still come for it. */
+  /** Marks a part as fully read, so that it is evicted first. Other readers may still use it. */
   spend(part: ObjectPart): void {
     const key = keyOf(part)
     const kept = this.#kept.get(key)
@@ -140,7 +140,7 @@ export class ObjectCache {
     this.#spent.set(key, kept)
   }
 
-  /** It is not what was written. */
+  /** Evicts a corrupt part from memory and disk. */
   forget(part: ObjectPart): void {
     const key = keyOf(part)
     const kept = this.#spent.get(key) ?? this.#kept.get(key)
@@ -212,7 +212,7 @@ export class ObjectCache {
           if (isUnread) this.#unreadBytes -= bytes
           return
         }
-        // Somebody may have come for it while it was on its way.
+        // A reader may have asked for the part while it was in flight.
         const isStillUnread = isUnread && !request.isAwaited
         if (isUnread && !isStillUnread) this.#unreadBytes -= bytes
         for (const use of users) use(fetched)
@@ -253,7 +253,7 @@ export class ObjectCache {
     }
   }
 
-  /** Half of the memory is for what comes, and half for what is read ahead, so that neither drives out what is being read. */
+  /** In-flight parts and unused read-ahead may each take half of the memory, so that neither evicts the parts being read. */
   #hasRoom(bytes: number, isAwaited: boolean): boolean {
     const { memoryBytesMax } = this.#options
     const half = memoryBytesMax / 2
@@ -266,7 +266,7 @@ export class ObjectCache {
     return this.#excess(bytes) <= 0
   }
 
-  /** It stays while there is room, but nobody is kept from reading ahead by it. */
+  /** Stops counting old read-ahead parts as unread. They stay cached while there is space, but no longer block further read-ahead. */
   #giveUpUnread(): void {
     const nowMs = this.#options.clock.monotonicMs()
     for (const kept of this.#kept.values()) {
@@ -306,7 +306,7 @@ export class ObjectCache {
         const isSpent = all === this.#spent
         const mayBeSaved = files.takes && !files.has(key) && (!isSpent || nowMs >= this.#spentFromMs)
         if (mayBeSaved) this.#save(key, kept)
-        // What is still to be read waits for the disk rather than to be fetched again.
+        // A part that is not fully read stays in memory until the disk can take it, to avoid fetching it again.
         else if (isSpent || files.has(key) || !files.isWorking) this.#drop(key, kept)
       }
     }
@@ -333,8 +333,8 @@ export class ObjectCache {
 }
 
 /**
- * Gives its memory back at once: of some MB a time, a gigabyte would come together before the garbage collector looks. What is only a part
- * of some memory is left to that.
+ * Releases the buffer at once, because at several MB each a gigabyte could pile up before the garbage collector runs. A view of part
+ * of a buffer is left to the collector.
  */
 function free({ buffer, byteLength }: Uint8Array): void {
   if (buffer instanceof ArrayBuffer && buffer.byteLength === byteLength) buffer.transfer(0)

@@ -1,14 +1,13 @@
-// What is read from the bucket, in turns: who reads much keeps nobody else waiting, and what somebody waits for goes before what may be
-// wanted later.
+// Schedules reads from the bucket fairly: a heavy reader cannot starve others, and awaited reads take priority over read-ahead.
 
 import { FairQueue } from '../../base/fair-queue.ts'
 
 export interface ObjectRequest {
   /** Must not reject. */
   run(): Promise<void>
-  /** Too many others wait. */
+  /** Called instead of `run` if the queue is full. */
   refuse(): void
-  /** Whether there is room for what it brings; asked again with every `next`. */
+  /** Whether there is memory for the response. Checked again on every `next`. */
   hasRoom(): boolean
   begun: boolean
   isAwaited: boolean
@@ -21,7 +20,7 @@ export class ObjectRequests {
   readonly #max: () => number
   readonly #awaited = new FairQueue<ObjectRequest>(WAITING_MAX)
   readonly #ahead = new FairQueue<ObjectRequest>(AHEAD_MAX)
-  /** Their turn came before there was room. */
+  /** The requests at the head of each queue that are waiting for memory. */
   #first: ObjectRequest | undefined
   #firstAhead: ObjectRequest | undefined
   #running = 0
@@ -34,7 +33,7 @@ export class ObjectRequests {
     return this.#running
   }
 
-  /** Somebody waits for it. One that was to be read ahead may be given here again. */
+  /** Queues a request that a reader is waiting for. It may already be queued as read-ahead. */
   addAwaited(caller: string, request: ObjectRequest): void {
     request.isAwaited = true
     this.#awaited.push(caller, request)?.refuse()
@@ -47,12 +46,12 @@ export class ObjectRequests {
     this.next()
   }
 
-  /** Begins what may begin. */
+  /** Starts as many queued requests as the limits allow. */
   next(): void {
     while (this.#running < this.#max()) {
       this.#first ??= notBegun(this.#awaited)
       if (this.#first !== undefined) {
-        // One runs always, however little room there is.
+        // One request may always run, however little memory is free.
         if (this.#running > 0 && !this.#first.hasRoom()) return
         this.#run(this.#first)
         this.#first = undefined

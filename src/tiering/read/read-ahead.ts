@@ -1,4 +1,4 @@
-// Fetches what a reader that goes through a log in order will ask for next, over the borders of segments.
+// Prefetches what a sequential reader will need next, across segment boundaries.
 
 import type { TieredSegment } from '../manifest.ts'
 import type { ObjectCache } from './object-cache.ts'
@@ -6,21 +6,21 @@ import { partsBetween } from './tiered-object.ts'
 
 export interface AheadOf {
   readonly segment: TieredSegment
-  /** In its records: the reader is there. */
+  /** The reader's byte position in the segment's records object. */
   readonly position: number
-  /** How many to have, beside the one that the reader is in. */
+  /** How many parts to prefetch, besides the one that the reader is in. */
   readonly parts: number
   readonly partBytes: number
   readonly caller: string
   readonly next: (segment: TieredSegment) => Promise<TieredSegment | undefined>
 }
 
-/** Rejects where the next segment can't be found. */
+/** Rejects if the next segment cannot be found. */
 export async function readAhead(cache: ObjectCache, ahead: AheadOf): Promise<void> {
   const { partBytes, caller } = ahead
   let segment: TieredSegment | undefined = ahead.segment
   let from = ahead.position
-  // The part that the reader is in is the first, unless it begins right there.
+  // Add one for the part that contains the reader's position.
   let left = ahead.parts + 1
   while (segment !== undefined) {
     for (const part of partsBetween(segment, { from, to: segment.bytes }, partBytes)) {

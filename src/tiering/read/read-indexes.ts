@@ -10,18 +10,18 @@ import type { TieredSegment } from '../manifest.ts'
 import type { ObjectCache } from './object-cache.ts'
 import { decodeExtrasOf, type SegmentExtras } from '../segment-extras.ts'
 
-/** Of all indexes together. */
+/** The limit on the total size of all cached indexes. */
 const INDEX_BYTES_MAX = 16 * 1024 * 1024
 
 interface KeptIndex {
   readonly index: Promise<TieredIndex>
-  /** 0 until it is here. */
+  /** 0 until the index has loaded. */
   bytes: number
 }
 
 /**
- * As it was written: unlike one on a disk that lost its power it is whole, or its checksum is wrong. So all of it counts, also where times
- * don't grow.
+ * The indexes of one tiered segment. Unlike a local index after a power loss, they are either complete or fail their checksum. So
+ * every entry is trusted, even if timestamps do not increase.
  */
 export class TieredIndex {
   readonly #base: Offset
@@ -31,7 +31,7 @@ export class TieredIndex {
 
   constructor(base: Offset, extras: Omit<SegmentExtras, 'producers'>) {
     this.#base = base
-    // Of their own: the producers' state that came with them is not kept.
+    // Copy the indexes, so that the rest of the extras object, such as the producer snapshot, can be freed.
     this.#offsets = Uint8Array.from(extras.offsetIndex)
     this.#times = Uint8Array.from(extras.timeIndex)
     this.#aborted = Uint8Array.from(extras.abortedIndex)
@@ -67,14 +67,14 @@ export class TieredIndex {
   }
 }
 
-/** How many entries there are at the beginning for which `isBefore` is true. */
+/** Returns the number of leading entries for which `isBefore` is true. */
 function entriesBefore({ length }: Uint8Array, entryBytes: number, isBefore: (at: number) => boolean): number {
   return partitionPoint(Math.floor(length / entryBytes), (i) => isBefore(i * entryBytes))
 }
 
 export class TieredIndexes {
   readonly #cache: ObjectCache
-  /** By the name of the extras, least recently used first. */
+  /** Keyed by the name of the extras object, least recently used first. */
   readonly #kept = new Map<string, KeptIndex>()
   #bytes = 0
 
@@ -107,7 +107,7 @@ export class TieredIndexes {
     }
   }
 
-  /** It led somewhere else than it said. */
+  /** Evicts a segment's index after a read through it found corrupt data. */
   distrust({ extras }: TieredSegment): void {
     const kept = this.#kept.get(extras)
     if (kept !== undefined) this.#forget(extras, kept)

@@ -1,4 +1,4 @@
-// What is counted of reading from the bucket.
+// Metrics for reads from tiered storage.
 
 import { SECONDS } from '../../base/metrics/buckets.ts'
 import type { Counter, Labelled, Metrics } from '../../base/metrics/registry.ts'

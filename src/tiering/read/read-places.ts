@@ -1,4 +1,4 @@
-// Where the readers of one partition went on, so that the next read needs no index; and how far ahead it is worth to read for them.
+// Remembers where each reader of a partition stopped, so that its next read needs no index lookup, and how far to read ahead for it.
 
 import type { LogId, Offset } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
@@ -7,27 +7,27 @@ import type { ScanStart } from '../../storage/indexes/segment-index.ts'
 import type { TieredSegment } from '../manifest.ts'
 
 export interface ReadPlace {
-  /** Undefined at the end of one: the next is to be found. */
+  /** Undefined at a segment boundary, where the next segment must be looked up. */
   readonly segment: TieredSegment | undefined
   readonly start: ScanStart
-  /** Parts to have fetched before they are asked for; 0 until somebody reads on. */
+  /** How many parts to read ahead. 0 until the reader has proved sequential. */
   readonly ahead: number
-  /** Who reads on from there. */
+  /** The id of the reader, used for fair queuing. */
   readonly reader: string
-  /** Where that one was before. */
+  /** The offset of the reader's previous position. */
   readonly before: Offset | undefined
 }
 
-/** Two for each reader. */
+/** Each reader has two positions. */
 const PLACES_MAX = 64
-/** As many as the cache has room for, at most. */
+/** The most parts to read ahead. The cache's memory may limit it further. */
 const AHEAD_MAX = 16
 
 export class ReadPlaces {
   readonly #log: LogId
-  /** By the offset that comes next, oldest first. Each reader's last but one stays: others may read the same right behind it. */
+  /** Keyed by the next offset to read, oldest first. A reader's previous position is kept, because another may follow right behind it. */
   #places = new Map<Offset, ReadPlace>()
-  /** Of an earlier leader's list nothing counts. */
+  /** The tier epoch of the positions. They are invalid under another leader's manifest. */
   #epoch = -1
   #readers = 0
 
@@ -39,7 +39,7 @@ export class ReadPlaces {
     return this.#epoch === state.epoch ? this.#places.get(offset) : undefined
   }
 
-  /** Of somebody who was nowhere before. */
+  /** Creates the position of a new reader. */
   begin(segment: TieredSegment, start: ScanStart): ReadPlace {
     return { segment, start, ahead: 0, reader: `${this.#log}/${this.#readers++}`, before: undefined }
   }
@@ -49,8 +49,8 @@ export class ReadPlaces {
   }
 
   /**
-   * A read ended there. Who has to wait is read ahead for, twice as far each time: so many parts come at once as the store needs to keep
-   * up, and hardly more, since who does not wait gets a little less. Returns how many.
+   * Records where a read ended, and returns how many parts to read ahead. The count doubles when the reader had to wait and shrinks
+   * slowly otherwise, so it settles at about what the store needs to keep up.
    */
   wentOn(read: {
     readonly from: Offset

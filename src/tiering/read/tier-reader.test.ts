@@ -1,4 +1,4 @@
-// What comes out of the bucket is what the log had, whatever the sizes, and whatever the store does.
+// Reads from the bucket return exactly what the log had, for any sizes and any store behavior.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -43,7 +43,7 @@ async function readAll(world: ReadingWorld, maxBytes: number, older = world.olde
 
 const everything = (world: ReadingWorld): Buffer => Buffer.concat(world.log.batches.map(({ content }) => content))
 
-test('any offset is answered with whole batches from the one that holds it, as the log had them', async () => {
+test("a read at any offset returns the log's complete batches, starting with the one that contains it", async () => {
   const batch = fc.record({
     records: fc.integer({ min: 1, max: 5 }),
     valueBytes: fc.oneof(fc.integer({ min: 0, max: 500 }), fc.integer({ min: 0, max: 30_000 })),
@@ -89,7 +89,7 @@ test('any offset is answered with whole batches from the one that holds it, as t
   })
 })
 
-test('who reads on is given everything once, whatever the cache has room for', async () => {
+test('a sequential reader gets every record once, for any cache size', async () => {
   for (const [memory, disk] of [
     [16, 0],
     [16, 32],
@@ -102,7 +102,7 @@ test('who reads on is given everything once, whatever the cache has room for', a
   }
 })
 
-test('few requests: one for each part, one for a list, and none for an index that nobody needs', async () => {
+test('a read costs one request per part and one for the manifest, and none for an unneeded index', async () => {
   const world = filled(4, { partBytes: 4096 })
   assert.deepEqual(await readAll(world, 1500), everything(world))
   const parts = world.log.segments.map(({ bytes }) => Math.round(bytes / 4096))
@@ -112,7 +112,7 @@ test('few requests: one for each part, one for a list, and none for an index tha
   assert.ok(world.requests <= before + 2, 'an index, and perhaps a part')
 })
 
-test('an offset or a time far into a segment takes its index and what is there', async () => {
+test('a lookup by offset or time deep in a segment fetches only its index and the data there', async () => {
   const world = new ReadingWorld({ partBytes: 64 * 1024 })
   for (let i = 0; i < 1000; i++) {
     world.log.append(plan({ records: 1, valueBytes: 3000, timestampMs: Math.max(5, i - 900) }))
@@ -120,14 +120,14 @@ test('an offset or a time far into a segment takes its index and what is there',
   world.log.copy()
   const read = (from: number) =>
     world.do(Promise.resolve(world.older.read({ from: asOffset(from), below: END, maxBytes: 1 })))
-  // Where all times are the same, the index of times has one entry.
+  // If all timestamps are equal, the time index has one entry.
   assert.equal((await read(800)).next, 801)
   assert.ok(world.requests <= 5, `${world.requests} requests`)
   assert.equal(await world.do(world.older.seekTimestamp(50, END)), 950)
   assert.ok(world.requests <= 9, `${world.requests} requests`)
 })
 
-test('who reads in order does not wait for each part', async () => {
+test('a sequential reader does not wait for each part', async () => {
   const world = filled(40)
   world.takes(() => 100)
   const began = world.simulation.nowMs
@@ -137,7 +137,7 @@ test('who reads in order does not wait for each part', async () => {
   assert.ok(tookMs < (parts * 100) / 3, `${tookMs} ms for ${parts} requests of 100 ms`)
 })
 
-test('several who read the same share its requests', async () => {
+test('concurrent readers of the same range share requests', async () => {
   const world = filled(10)
   world.takes(() => 50)
   const readers = [world.older, world.older, world.recordsOf(world.log)]
@@ -160,7 +160,7 @@ test('several who read the same share its requests', async () => {
   assert.equal(names, 1 + parts)
 })
 
-test('errors of the store are told as such, and nothing is left of them', async () => {
+test('store errors are reported as such, and are not cached', async () => {
   const world = filled(3)
   const read = () => world.do(Promise.resolve(world.older.read({ from: asOffset(0), below: END, maxBytes: 10 })))
   for (const code of ['unavailable', 'refused', 'corrupt', 'not-found'] as const) {
@@ -171,7 +171,7 @@ test('errors of the store are told as such, and nothing is left of them', async 
   assert.equal((await read()).next, 3)
 })
 
-test('bodies that are cut or damaged are fetched again, and never given out', async () => {
+test('truncated or corrupt responses are fetched again, and never returned to the reader', async () => {
   const world = filled(8)
   const { get } = world.objects
   const spoilt = new Set<string>()
@@ -195,7 +195,7 @@ test('bodies that are cut or damaged are fetched again, and never given out', as
   await assert.rejects(readAll(anew, 1 << 20), { code: 'corrupt' })
 })
 
-test('records of a history that was lost are not given out, though their objects are there', async () => {
+test('records of a lost history are not returned, although their objects exist', async () => {
   const world = filled(2)
   const { log } = world
   const [, lost] = log.segments
@@ -203,14 +203,14 @@ test('records of a history that was lost are not given out, though their objects
     (await world.do(Promise.resolve(world.older.read({ from: asOffset(30), below: END, maxBytes: 1 })))).next,
     33,
   )
-  // Another leader began where the first segment ends, wrote other records there, and the metadata still names the old list.
+  // A new leader wrote other records from the end of the first segment on, and the metadata still names the old manifest.
   log.epochs.truncate({ epoch: log.epochs.last, offset: asOffset(30) })
   log.batches.splice(10)
   log.elect()
   for (let i = 0; i < 10; i++) log.append(plan({ valueBytes: 299 }))
   const read = () => world.do(Promise.resolve(world.older.read({ from: asOffset(30), below: END, maxBytes: 1 << 20 })))
   await assert.rejects(read(), { code: 'corrupt' })
-  // It is cut back, and goes on.
+  // The manifest is truncated, and uploads continue.
   log.decide(log.segments.slice(0, 1))
   await assert.rejects(read(), (error) => error instanceof StoreError && error.code === 'offset-out-of-range')
   log.copy()
@@ -219,13 +219,13 @@ test('records of a history that was lost are not given out, though their objects
   assert.deepEqual(contentOf(await read()), Buffer.concat(first.map(({ content }) => content)))
 })
 
-test('an object that is gone sends the reader to the list that is in force now', async () => {
+test('a missing object makes the reader retry with the current manifest', async () => {
   const world = filled(3)
   const { log, objects } = world
   const read = (from: number) =>
     world.do(Promise.resolve(world.older.read({ from: asOffset(from), below: END, maxBytes: 1 })))
   await read(40)
-  // The same records, copied once more under other names.
+  // The same records are uploaded again under other names.
   const before = log.segments
   const moved = before.map((segment) => ({
     ...segment,
@@ -262,7 +262,7 @@ test('the first record at or after a time is found among all segments', async ()
   )
 })
 
-test('nothing is there where the metadata names nothing', async () => {
+test('a partition without a tier state has no tiered records', async () => {
   const world = new ReadingWorld()
   assert.equal(await world.older.seekTimestamp(0, END), undefined)
   assert.equal(await world.older.maxTimestampMs(), -1)
@@ -272,7 +272,7 @@ test('nothing is there where the metadata names nothing', async () => {
   })
 })
 
-/** The bucket has thirty records, and of these the log lost the last fifteen. */
+/** The bucket has thirty records, of which the log has lost the last fifteen. */
 function halfLost() {
   const world = filled(1)
   const { log } = world
@@ -283,7 +283,7 @@ function halfLost() {
   return { world, log, segment: segment!, before, cut }
 }
 
-test('what the log lost is neither read nor found, though its object goes on with it', async () => {
+test('records that the log lost are neither read nor found, although their object still contains them', async () => {
   const { world, log, cut } = halfLost()
   log.decide([cut])
   for (let i = 0; i < 8; i++) log.append(plan({ records: 2, timestampMs: 1000 + 2 * i }))
@@ -291,11 +291,11 @@ test('what the log lost is neither read nor found, though its object goes on wit
   for (const maxBytes of [1, 2500, 100_000]) {
     assert.deepEqual(await readAll(world, maxBytes), everything(world))
   }
-  // Of those that were lost, the first with this time was at 18.
+  // Among the lost records, the first with this timestamp was at offset 18.
   assert.equal(await world.do(world.older.seekTimestamp(1006, END)), 21)
 })
 
-test('a list of the same leader from before it left out what was lost does not count', async () => {
+test("the same leader's manifest from before it dropped the lost records is not used", async () => {
   const { world, log, segment, before, cut } = halfLost()
   log.decide([segment], before)
   const read = await world.do(Promise.resolve(world.older.read({ from: asOffset(0), below: END, maxBytes: 1 })))
@@ -310,7 +310,7 @@ test('a list of the same leader from before it left out what was lost does not c
   assert.equal(await world.do(world.older.seekTimestamp(1006, END)), undefined)
 })
 
-test('a range is verified as far as the store has each of its objects now', async () => {
+test('a range is verified only as far as the store currently has all of its objects', async () => {
   const world = filled(3)
   const { objects } = world.objects
   const { manifest, end } = world.log.state!

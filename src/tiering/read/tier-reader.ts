@@ -1,7 +1,7 @@
-// The records of one partition that are in the bucket, for readers.
+// Reads one partition's records from tiered storage.
 //
-//   where → the list of segments in force, the index of one, or where the last read ended
-//   what  → whole batches out of the cache, each with a right checksum and in the epoch that the log has there
+//   location → from the committed manifest and a segment's index, or where the last read ended
+//   data     → complete batches from the cache, each checked for its CRC and the leader epoch that the log has there
 
 import { asOffset, type LogId, type Offset } from '../../base/brand.ts'
 import type { EpochTable } from '../../base/epoch-table.ts'
@@ -26,9 +26,9 @@ import type { TierList } from '../tier-list.ts'
 import { TieredObject } from './tiered-object.ts'
 import { verifyRange } from '../verify-range.ts'
 
-/** What the partitions of a node share. */
+/** The resources that the tiered readers of a node share. */
 export interface TierReaders {
-  /** Uncached. */
+  /** The object store, accessed without the cache. */
   readonly store: Pick<ObjectStore, 'get'>
   readonly isFenced: () => boolean
   readonly cache: ObjectCache
@@ -41,13 +41,13 @@ export interface TierReaders {
 
 export interface TieredLog {
   readonly id: LogId
-  /** For the node's log. */
+  /** Returns the topic's name for log messages. */
   readonly topic: () => string | undefined
-  /** In force, as this node knows it. */
+  /** Returns the committed tier state as this node knows it. */
   readonly state: () => TierState | undefined
-  /** Of the log, from its start on. */
+  /** Returns the log's leader epochs from its log start offset on. */
   readonly epochs: () => EpochTable
-  /** An object is missing or damaged whose records are still on this disk. */
+  /** Called when an object is missing or damaged while its records are still on this node's disk. */
   readonly onDamaged?: () => void
 }
 
@@ -56,17 +56,17 @@ interface Reading {
   segment?: TieredSegment
 }
 
-/** A state that changed meanwhile, or bytes that came wrong, are worth another look. */
+/** A read is retried because the tier state may have changed meanwhile, or the bytes were corrupted in transit. */
 const TRIES = 3
 const START: ScanStart = { position: 0 }
-/** Every log ends below. */
+/** An offset above every log's end. */
 const END_MAX = asOffset(Infinity)
 
 export class TierReader implements RemoteLog {
   readonly #shared: TierReaders
   readonly #log: TieredLog
   readonly #places: ReadPlaces
-  /** Whose manifest was looked into last. */
+  /** The tier state whose manifest was last opened. */
   #known: TierState | undefined
 
   constructor(shared: TierReaders, log: TieredLog) {
@@ -197,7 +197,7 @@ export class TierReader implements RemoteLog {
     const segment = place.segment ?? (await this.#segmentAt(state, from))
     reading.segment = segment
     const object = this.#open(segment, place.reader)
-    // What the object has above the segment's end was lost.
+    // Batches that the object has beyond the segment's end were lost, and must not be returned.
     const below = asOffset(Math.min(request.below, segment.to, state.end.offset))
     try {
       const { read, hint } = await readBatches(
@@ -222,13 +222,13 @@ export class TierReader implements RemoteLog {
     }
   }
 
-  /** Undefined: the manifest does not list the whole range, so an empty list would expose aborted records. */
+  /** Returns undefined if the manifest does not cover the whole range, since an empty list would expose aborted records. */
   async #abortedIn(
     state: TierState,
     { from, to }: { readonly from: Offset; readonly to: Offset },
     reading: Reading,
   ): Promise<readonly AbortedRange[] | undefined> {
-    // By marker: a transaction is listed with every segment that it overlaps.
+    // Deduplicate by marker offset, because a transaction is listed with every segment that it overlaps.
     const found = new Map<Offset, AbortedRange>()
     let next = from
     for await (const segment of (await this.#listFor(state, asOffset(to - 1))).from(from)) {
@@ -259,7 +259,7 @@ export class TierReader implements RemoteLog {
     return (await this.#shared.indexes.of(segment, this.#log.id)).lookup(from)
   }
 
-  /** Of one part, which has to be fetched anyway. */
+  /** Whether the segment is a single part. That must be fetched whole anyway, so its index is not needed. */
   #isSmall({ bytes }: TieredSegment): boolean {
     return bytes < 1.5 * this.#shared.partBytes
   }
@@ -295,14 +295,14 @@ export class TierReader implements RemoteLog {
   async #segmentAt(state: TierState, offset: Offset): Promise<TieredSegment> {
     const segment = await (await this.#listFor(state, offset)).holding(offset)
     if (segment !== undefined) return segment
-    // The metadata and the manifest that it names don't agree, and a reader must not take that for the end.
+    // The metadata and its manifest disagree, which a reader must not mistake for the end of the log.
     throw new ObjectStoreError('corrupt', `${state.manifest} lists no segment with offset ${offset}`)
   }
 
   /**
-   * The list in force, or an earlier one of the same leader that holds the offset as well: a leader only adds at the end and takes from the
-   * beginning, once it has begun. So not every new segment makes readers fetch the list again. But one with an end that the log does not
-   * hold lists what was lost.
+   * Returns the committed manifest's list, or an earlier one of the same leader that also covers the offset. Within an epoch a leader
+   * only appends and drops from the start, so readers need not refetch the manifest for every new segment. An earlier manifest whose
+   * end the log does not contain lists lost records, and is not used.
    */
   #listFor(state: TierState, offset: Offset): Promise<TierList> {
     let known = this.#known
@@ -316,13 +316,13 @@ export class TierReader implements RemoteLog {
     const { cache, partBytes } = this.#shared
     const next = (segment: TieredSegment): Promise<TieredSegment | undefined> =>
       segment.to < state.end.offset ? this.#segmentAt(state, segment.to) : Promise.resolve(undefined)
-    // Whoever comes to read it learns what is wrong.
+    // Ignore a failure, because the read that needs the data reports it.
     readAhead(cache, { ...from, partBytes, next }).catch(() => {})
   }
 
   /**
-   * The leader epoch lies outside a batch's checksum, and the log knows it. What was lost and written again with the same offsets has
-   * another one.
+   * Compares each batch's leader epoch, which its CRC does not cover, with the log's. Records that were lost and rewritten at the
+   * same offsets have another epoch.
    */
   #checkEpochs({ chunks }: StoredBytes): void {
     const epochs = this.#log.epochs()

@@ -1,4 +1,4 @@
-// Reading from the bucket, for a node: opened once, and asked for the older records of each partition.
+// A node's read path for tiered storage. It is opened once, and provides a `RemoteLog` for each partition.
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
@@ -19,11 +19,11 @@ export interface TierReadingOptions {
   readonly env: Pick<Env, 'clock' | 'disk' | 'timers' | 'log'>
   readonly store: Pick<ObjectStore, 'get'>
   readonly lists: Pick<TierLists, 'open'>
-  /** While it is, no local segment is released: the holder of the lease may delete any object. */
+  /** While the node is fenced, no local segment is deleted, because the lease holder may delete any object. */
   readonly isFenced: () => boolean
   /** The node's data directory, open and locked. */
   readonly directory: string
-  /** In force now. */
+  /** Returns the current broker configs. */
   readonly config: () => Pick<
     BrokerConfigs,
     'remote.log.reader.threads' | 'chronik.object.cache.bytes' | 'chronik.object.cache.memory.bytes'
@@ -32,15 +32,15 @@ export interface TierReadingOptions {
   readonly partBytes?: number
 }
 
-/** Clients ask again and again while a store is down. */
+/** Rate-limits warnings, because clients keep retrying while the store is down. */
 const LOG_INTERVAL_MS = 60_000
-/** In the data directory. */
+/** The cache's folder inside the data directory. */
 const CACHE_FOLDER = 'object-cache'
 
 export class TierReading {
   readonly #shared: TierReaders
 
-  /** What an earlier process left in the cache goes in the background. */
+  /** Cache files left by an earlier process are deleted in the background. */
   constructor(options: TierReadingOptions) {
     const { env, store, lists, config } = options
     const atStart = config()

@@ -1,10 +1,10 @@
-// An object with record batches, read as if it were a segment file: in parts of some MB that come from the cache.
+// Reads a records object as if it were a segment file, in parts of a few MB that come from the cache.
 
 import type { DiskFile } from '../../env/disk.ts'
 import type { ObjectCache, ObjectPart } from './object-cache.ts'
 import type { TieredSegment } from '../manifest.ts'
 
-/** One request each, and so many of them for a gigabyte. */
+/** The size of a cached part. Each part costs one store request. */
 export const CACHED_PART_BYTES = 4 * 1024 * 1024
 
 export interface TieredObjectOptions {
@@ -17,7 +17,7 @@ export class TieredObject implements Pick<DiskFile, 'read'> {
   readonly #segment: TieredSegment
   readonly #options: TieredObjectOptions
   readonly #read = new Set<ObjectPart>()
-  /** Whether something had to be fetched, from this node's disk at least. */
+  /** True once a read had to wait for a part that was not in memory. */
   hasWaited = false
 
   constructor(segment: TieredSegment, options: TieredObjectOptions) {
@@ -43,18 +43,18 @@ export class TieredObject implements Pick<DiskFile, 'read'> {
     return end - position
   }
 
-  /** Its reader has everything below. */
+  /** Tells the cache that the parts below `position` have been fully read. */
   spendTo(position: number): void {
     for (const part of this.#read) if (part.to <= position) this.#options.cache.spend(part)
   }
 
-  /** It is not what was written: the next read fetches it anew. */
+  /** Evicts the parts that were read because they are corrupt, so that the next read fetches them again. */
   distrust(): void {
     for (const part of this.#read) this.#options.cache.forget(part)
   }
 }
 
-/** Those that hold bytes of the range. The last part of an object takes a rest that is too small for a request of its own. */
+/** Returns the parts that overlap the byte range. An object's last part absorbs a remainder too small for its own request. */
 export function partsBetween(
   { records: name, bytes }: Pick<TieredSegment, 'records' | 'bytes'>,
   { from, to }: { readonly from: number; readonly to: number },

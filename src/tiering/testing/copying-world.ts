@@ -1,5 +1,5 @@
-// Test support: three nodes that copy the partition they have replicas of, and everything that may happen between any two steps: leaders
-// change, answers get lost, the store is away, the log start moves, records are lost with somebody's consent. A seed decides.
+// Test support: three nodes that upload one replicated partition, with seeded faults between any two steps: leader changes, lost
+// responses, store outages, a moving log start offset, and accepted data loss.
 
 import assert from 'node:assert/strict'
 import { asLogId, asOffset } from '../../base/brand.ts'
@@ -19,7 +19,7 @@ import { type TieredReplica, TieredReplicas } from './tiered-replicas.ts'
 import { TierLists } from '../tier-list.ts'
 
 const LOG = asLogId('dG9waWMtaWQtb2YtMTZiIQ-0')
-/** All bounds are met soon. */
+/** Small limits, so that all of them are reached quickly. */
 const LIMITS: TierLimits = { batchBytes: 900, batchSegments: 3, listedSegments: 5, pageSegments: 3, garbage: 16 }
 
 export class CopyingWorld {
@@ -30,9 +30,9 @@ export class CopyingWorld {
   readonly #store = new MemoryObjects()
   readonly #nodes: readonly { readonly copying: Copying; readonly hear: () => void }[]
   #isCalm = false
-  /** Until then one replica hears of nothing, and then it leads: what it does not have is lost. */
+  /** The step until which one replica is cut off. It then becomes leader, and the records that it lacks are lost. */
   #lossAt: number
-  /** What only manifests lead to that were set aside. */
+  /** Objects that only set-aside manifests reference. */
   readonly #lost = new Set<string>()
   readonly #setAside = new Set<string>()
 
@@ -82,7 +82,7 @@ export class CopyingWorld {
     this.#group.reconnect()
     for (let i = 0; i < 30; i++) {
       for (const { hear } of this.#nodes) hear()
-      // Another change settles what is in doubt.
+      // A further change resolves any change with an unknown outcome.
       if (i < 10) this.#group.append(1, 200)
       await this.#time.advance(i < 10 ? 10_000 : 30_000)
     }
@@ -91,9 +91,9 @@ export class CopyingWorld {
     assert.equal(this.#time.timerCount, 0, 'timers are left')
   }
 
-  // What happens.
+  // Faults and events.
 
-  /** Between any two steps. */
+  /** Runs between any two steps, and may inject a fault or a delay. */
   async #step(): Promise<void> {
     if (!this.#isCalm && this.#random.chance(0.15)) this.#disturb()
     if (this.#random.chance(0.5)) return
@@ -153,7 +153,7 @@ export class CopyingWorld {
     }
   }
 
-  // What must hold.
+  // Invariants.
 
   #segmentsOf(manifest: string): { readonly segments: readonly TieredSegment[]; readonly objects: readonly string[] } {
     const object = (name: string): Uint8Array => {
@@ -174,13 +174,13 @@ export class CopyingWorld {
     return { segments: all, objects: [manifest, ...pages.map(({ name }) => name), ...names] }
   }
 
-  /** At any time. */
+  /** Checks the invariants that must hold at all times. */
   #check(): void {
     const state = this.#register.inForce(LOG)
     if (state === undefined) return
     const { segments } = this.#segmentsOf(state.manifest)
     const { epochs, logEnd } = this.#group.leader
-    // Nobody reads any of it: it is below the log start, or of records that were lost, until the leader has seen that.
+    // Skip a tier that is never read: it is below the log start offset, or has lost records that the leader has not dropped yet.
     if (state.end.offset < this.#group.logStart || !epochs.holds(state.end, logEnd.offset)) return
     let next = segments[0]?.from ?? state.end.offset
     assert.ok(next <= state.start, `${next} is above the start ${state.start}`)

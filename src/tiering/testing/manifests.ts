@@ -7,7 +7,7 @@ import { partitionFolder } from '../object-names.ts'
 export const TIERED_PARTITION = { topicId: 'dG9waWMtaWQtb2YtMTZiIQ', partition: 3 }
 export const TIERED_FOLDER = partitionFolder(TIERED_PARTITION)
 
-/** Of ten offsets for each 100 bytes, with timestamps as high as its offsets. */
+/** A segment with 10 bytes per offset, and timestamps equal to its offsets. */
 export function tieredSegment(from: number, to: number): TieredSegment {
   const stem = `${TIERED_FOLDER}${String(from).padStart(20, '0')}-1-00000000000000${String(to % 100).padStart(2, '0')}`
   return {
@@ -21,7 +21,7 @@ export function tieredSegment(from: number, to: number): TieredSegment {
   }
 }
 
-/** Of segments without a gap, as one epoch wrote them. */
+/** A manifest of contiguous segments, all written in one epoch. */
 export function tieredManifest(segments: readonly TieredSegment[], others: Partial<Manifest> = {}): Manifest {
   const start = segments[0]?.from ?? asOffset(0)
   return {

@@ -1,4 +1,4 @@
-// Test support: a bucket in memory that fails when the test says so, before or after the deed.
+// Test support: an in-memory bucket that fails on demand, before or after an operation takes effect.
 
 import {
   type ByteRange,
@@ -11,21 +11,21 @@ import {
 
 export type StoreCall = 'put' | 'get' | 'delete' | 'list'
 
-/** `before`: nothing is done. `after`: it is done, and nobody hears of it. */
+/** An injected failure. With `before` the operation has no effect. With `after` it takes effect but still fails. */
 export interface Planned {
   readonly when: 'before' | 'after'
   readonly code: ObjectStoreErrorCode
 }
 
 const LISTED_AT_ONCE = 100
-/** Of a body, as other stores ask for it. */
+/** The size of the pieces in which a body is read, as in the real stores. */
 const PIECE_BYTES = 1024 * 1024
 
 export class MemoryObjects implements ObjectStore {
   readonly objects = new Map<string, Uint8Array>()
-  /** Each call, with its first name. */
+  /** Every call so far, with its first object name. */
   readonly calls: { readonly call: StoreCall; readonly name: string }[] = []
-  /** Asked at each call; it may take its time. */
+  /** Decides for each call whether it fails. It may also delay the call. */
   plan: (call: StoreCall, name: string) => Promise<Planned | undefined> | Planned | undefined = () => undefined
 
   async put(name: string, body: ObjectBody): Promise<void> {
@@ -43,7 +43,7 @@ export class MemoryObjects implements ObjectStore {
     return this.#doing('get', name, () => {
       const bytes = this.objects.get(name)
       if (bytes === undefined) throw new ObjectStoreError('not-found', name)
-      // Whoever reads it may do with it as they like.
+      // Return a copy, because the caller may modify or free it.
       return Uint8Array.from(bytes.subarray(range?.from, range?.to))
     })
   }

@@ -1,4 +1,4 @@
-// Test support: a node that reads from a bucket in memory, in simulated time.
+// Test support: a node that reads from an in-memory bucket, in simulated time.
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
@@ -16,7 +16,7 @@ export const READING_DIRECTORY = '/data'
 
 const KIB = 1024
 
-/** Small enough that everything is full soon. */
+/** Cache limits small enough to fill up quickly. */
 export const SMALL_READING: ReturnType<TierReadingOptions['config']> = {
   'remote.log.reader.threads': 4,
   'chronik.object.cache.bytes': 256 * KIB,
@@ -65,7 +65,7 @@ export class ReadingWorld {
     return this.simulation.run({ untilMs: this.simulation.nowMs + ms })
   }
 
-  /** What the bucket takes for each call from now on. */
+  /** Sets the latency of each store call from now on. */
   takes(ms: (name: string) => number): void {
     this.objects.plan = (_call, name) =>
       new Promise((resolve) => void this.env.timers.after(ms(name), () => resolve(undefined)))

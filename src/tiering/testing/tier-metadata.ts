@@ -1,4 +1,4 @@
-// Test support: the metadata's part in what is in the bucket, decided as the controller does.
+// Test support: the tier states in the metadata, with changes decided as the controller does.
 
 import type { LogId } from '../../base/brand.ts'
 import type { TierChange, TierState } from '../../base/tier-state.ts'
@@ -8,7 +8,7 @@ import type { TierChangeOutcome } from '../tier-register.ts'
 export class TierMetadataDouble implements TierMetadata {
   readonly tiers = new Map<LogId, TierState>()
   readonly topics = new Set<string>()
-  /** What `catchUp` makes known. */
+  /** Runs on `catchUp`, to apply the metadata changes that this node has not seen yet. */
   news = (): void => {}
   isReachable = true
   changes = 0

@@ -4,15 +4,18 @@ import type { LogId } from '../../base/brand.ts'
 import type { TierChange, TierState } from '../../base/tier-state.ts'
 import type { TierChangeOutcome, TierRegister } from '../tier-register.ts'
 
-/** What becomes of a change: `lost` and `unheard` are not answered, and `late` is decided afterwards. */
+/**
+ * The fate of a change. `lost` is never applied, `unheard` is applied at once, and `late` is applied later. None of the three gets a
+ * response.
+ */
 export type ChangeFate = 'answered' | 'lost' | 'unheard' | 'late'
 
 export class TierRegisterDouble {
-  /** All that were in force, by log. */
+  /** Every state that was ever committed, by log. */
   readonly #states = new Map<LogId, (TierState | undefined)[]>()
-  /** Asked for each change; it may take its time. */
+  /** Decides the fate of each change. It may also delay the change. */
   fate: (change: TierChange) => Promise<ChangeFate> = () => Promise.resolve('answered')
-  /** Decides a change later. */
+  /** Schedules the decision on a `late` change. */
   later: (decide: () => void) => void = (decide) => decide()
   onChange: (state: TierState | undefined) => void = () => {}
 
@@ -20,7 +23,7 @@ export class TierRegisterDouble {
     return this.#states.get(log)?.at(-1)
   }
 
-  /** `heard` is called when the node may hear of the newest state. */
+  /** Returns one node's view of the metadata. Calling `hear` brings it up to date. */
   node(): TierRegister & { readonly hear: () => void } {
     const seen = new Map<LogId, number>()
     const hear = (): void => {

@@ -25,11 +25,11 @@ export interface BatchPlan {
   readonly records: number
   readonly valueBytes: number
   readonly timestampMs: number
-  /** It is the first of a new leader. */
+  /** True if the batch is the first of a new leader epoch. */
   readonly elected?: boolean
 }
 
-/** Grows batch by batch; what is copied are whole segments, as a leader does it. */
+/** A fake log that grows batch by batch, and uploads whole segments as a leader does. */
 export class TieredLogDouble {
   readonly id = asLogId('tiered-0')
   readonly epochs = new EpochTable()
@@ -52,7 +52,7 @@ export class TieredLogDouble {
     this.epochs.add({ epoch: asLeaderEpoch(this.epochs.last + 1), start: this.end })
   }
 
-  /** Somebody accepts that what lies above is lost. The bucket still has it. */
+  /** Simulates accepted data loss from offset `from` on. The bucket still has those records. */
   lose(from: Offset): void {
     const epoch = asLeaderEpoch(this.epochs.last + 1)
     this.batches.splice(this.batches.findIndex(({ baseOffset }) => baseOffset >= from))
@@ -71,7 +71,7 @@ export class TieredLogDouble {
     return batch
   }
 
-  /** Everything that is not copied yet, as one segment, which these aborted transactions overlap. */
+  /** Uploads all remaining batches as one segment, which the `aborted` transactions overlap. */
   copy(aborted: readonly AbortedRange[] = []): void {
     const from = this.state?.end.offset ?? asOffset(0)
     const batches = this.batches.filter(({ baseOffset }) => baseOffset >= from)
@@ -100,13 +100,13 @@ export class TieredLogDouble {
       extras: `${stem}.extras`,
       ...(aborted.length === 0 ? {} : { aborted: { transactions: aborted.length, extrasBytes: extras.length } }),
     }
-    // No Buffer: those share their memory with what is cut out of them.
+    // Not a Buffer, whose slices would share its memory.
     this.#objects.objects.set(segment.records, new Uint8Array(records))
     this.#objects.objects.set(segment.extras, extras)
     this.decide([...this.#segments, segment])
   }
 
-  /** Another manifest is in force. `table`: of the log that they were copied from. */
+  /** Commits a new manifest with these segments. `table` has the epochs of the log that they were uploaded from. */
   decide(segments: readonly TieredSegment[], table = this.epochs): void {
     this.#segments = segments
     const epoch = this.epochs.last

@@ -1,5 +1,5 @@
-// Test support: the replicas of one partition, each with segments of its own. Their leader changes, one may lag behind without knowing that
-// another one leads, and records get lost where somebody accepts that.
+// Test support: the replicas of one partition, each with its own segments. Leadership can change, a deposed leader can lag without
+// knowing it, and data loss can be accepted.
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type LogId, type Offset } from '../../base/brand.ts'
@@ -21,14 +21,14 @@ export class TieredReplica implements CopiedLog, LogTransactions {
   readonly id: LogId
   role: Role = { kind: 'follower', epoch: asLeaderEpoch(-1), leader: undefined }
   highWatermark = asOffset(0)
-  /** Of the oldest open transaction. */
+  /** The first offset of the oldest open transaction. */
   firstUnstableOffset: number | 'loading' = Infinity
   aborted: readonly AbortedRange[] = []
   /** Awaited before each read. */
   beforeRead: () => Promise<void> = () => Promise.resolve()
-  /** Awaited before a majority has the log start of this one. */
+  /** Awaited before a majority has this replica's log start offset. */
   beforeStartHeld: () => Promise<void> = () => Promise.resolve()
-  /** How many of the group's entries it has. */
+  /** How many of the group's entries this replica has applied. */
   applied = 0
   readonly #segmentBytes: number
   #log = new MemoryLog()
@@ -110,14 +110,14 @@ export class TieredReplica implements CopiedLog, LogTransactions {
     return this.role === role ? COMMITTED : { kind: 'unknown', reason: 'leadership-lost' }
   }
 
-  /** Lets go of the segments that are in the bucket, where it may. */
+  /** Deletes the local segments that are in the bucket, if the log contains the tier's end. */
   releaseBelow(state: TierState): void {
     if (!this.epochs.holds(state.end, this.logEnd.offset)) return
     const kept = this.#segments.find(({ endOffset }) => endOffset > state.end.offset)
     if (kept !== undefined && kept.baseOffset > this.localStart) this.#log.release(kept.baseOffset)
   }
 
-  /** As a replica that is installed anew, up to what the group has. */
+  /** Empties the replica, which then catches up with the group from scratch. */
   beginAnew(): void {
     this.#log = new MemoryLog()
     this.#segments = []
@@ -131,7 +131,7 @@ export class TieredReplicas {
   #epoch = 0
   #end = asOffset(0)
   #logStart = asOffset(0)
-  /** Those that hear of what the leader appends. */
+  /** The replicas that receive the leader's appends. */
   readonly #following = new Set<TieredReplica>()
 
   constructor(id: LogId, segmentBytes: readonly number[]) {
@@ -154,7 +154,7 @@ export class TieredReplicas {
     return found
   }
 
-  /** All batches from an offset on, up to another one. */
+  /** Returns all batches from offset `from` up to `to`. */
   bytes(from: Offset, to: Offset): Buffer {
     const batches = this.#entries.flatMap((entry) => ('batch' in entry ? [entry.batch] : []))
     return Buffer.concat(batches.filter((batch) => baseOffsetAt(batch, 0) >= from && baseOffsetAt(batch, 0) < to))
@@ -168,7 +168,7 @@ export class TieredReplicas {
     this.#replicate()
   }
 
-  /** One that is cut off comes up to date first, and then the old leader hears of it, unless `unheard`. */
+  /** Makes `replica` the leader, after it has caught up. With `unheard`, the old leader does not learn of the election. */
   elect(replica: TieredReplica, options: { readonly unheard?: boolean } = {}): void {
     const old = this.#epoch === 0 ? undefined : this.leader
     this.#following.add(replica)
@@ -183,12 +183,12 @@ export class TieredReplicas {
     replica.role = { kind: 'leader', epoch, established: true }
   }
 
-  /** A follower does not hear of anything for now. */
+  /** Disconnects a follower until `reconnect`. */
   cutOff(replica: TieredReplica): void {
     if (replica !== this.leader) this.#following.delete(replica)
   }
 
-  /** Those that were cut off hear of the leader again. */
+  /** Reconnects all replicas that were cut off. */
   reconnect(): void {
     for (const replica of this.replicas) {
       if (this.#following.has(replica)) continue
@@ -198,7 +198,7 @@ export class TieredReplicas {
     this.#replicate()
   }
 
-  /** A replica that is behind leads, and what only the others had is lost. */
+  /** Makes a lagging replica the leader. The records that only the others had are lost. */
   acceptLoss(replica: TieredReplica): void {
     this.#entries = this.#entries.slice(0, replica.applied)
     this.#end = replica.logEnd.offset

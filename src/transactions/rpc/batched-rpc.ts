@@ -1,5 +1,5 @@
-// Both ends of the RPCs in `messages.ts`. The items that one event loop turn has for a node share a frame, and those for this node are
-// handled without one. Nothing lingers: a batch grows only while the limit of frames in flight holds it back.
+// The client and server of the RPCs in `messages.ts`. Items sent to a node in one event loop turn share a frame, and items for this
+// node are handled directly. There is no linger time: a batch grows further only while the limit of frames in flight holds it back.
 
 import type { NodeId } from '../../base/brand.ts'
 import { getOrInsert } from '../../base/get-or-insert.ts'
@@ -7,16 +7,16 @@ import { CallError, type RpcTransport } from '../../peers/rpc.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import type { BatchedRpcSpec } from './messages.ts'
 
-/** Resolves with the spec's `unknown` result where the node can't be reached or takes too long. */
+/** Resolves with the spec's `unknown` result if the node is unreachable or times out. */
 export type SendItem<Item, Result> = (to: NodeId, item: Item) => Promise<Result>
 
-/** One promise for each item, in their order. */
+/** Returns one promise per item, in the same order. */
 type HandleItems<Item, Result> = (items: readonly Item[]) => readonly Promise<Result>[]
 
 export interface BatchedRpcsOptions {
   readonly env: Pick<Env, 'timers' | 'log'>
   readonly nodeId: NodeId
-  /** Absent where there are no other nodes. */
+  /** Undefined if there are no other nodes. */
   readonly calls: RpcTransport | undefined
 }
 
@@ -26,11 +26,11 @@ interface Outbox<Item, Result> {
   isScheduled: boolean
 }
 
-/** Frames share their connection with votes and heartbeats. */
+/** Frames are kept small, because they share their connection with Raft votes and heartbeats. */
 const FRAME_BYTES_MAX = 64 * 1024
-/** For each RPC and peer. A peer serves 256 calls at once, and the controller needs some of those. */
+/** The limit per RPC and peer. A peer serves 256 calls at once, and the controller needs some of those. */
 const FRAMES_IN_FLIGHT_MAX = 40
-/** After this a frame is answered with the results that there are, so that one stuck item does not keep the others for ever. */
+/** After this time a frame is answered with the results so far, so that one stuck item does not block the others forever. */
 const HANDLE_MS_MAX = 3_000
 const CALL_MS_MAX = 5_000
 
@@ -82,7 +82,7 @@ export class BatchedRpcs {
     for (const expire of this.#deadlines) expire()
   }
 
-  /** Empty where the outcome is unknown. */
+  /** Returns an empty array if the outcome is unknown. */
   async #call<Item, Result>(
     spec: BatchedRpcSpec<Item, Result>,
     to: NodeId,
@@ -141,7 +141,7 @@ export class BatchedRpcs {
   }
 }
 
-/** At least one. */
+/** Returns how many queued items go into the next frame, which is at least one. */
 function countForFrame<Item, Result>(spec: BatchedRpcSpec<Item, Result>, { queued }: Outbox<Item, Result>): number {
   let count = 0
   for (let bytes = 0; count < queued.length && bytes < FRAME_BYTES_MAX; count++) {

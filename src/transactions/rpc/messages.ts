@@ -25,7 +25,7 @@ type ItemList<Item> = { readonly items: readonly Item[] }
 
 export interface BatchedRpcSpec<Item, Result> {
   readonly rpc: RpcDefinition<ItemList<Item>, ItemList<Result>>
-  /** About how many bytes the item takes. */
+  /** Estimates the item's encoded size. */
   readonly bytesOf: (item: Item) => number
   /** The result of an item whose outcome is unknown. */
   readonly unknown: Result
@@ -70,13 +70,13 @@ const openTransaction = struct([
   field('partition', int32),
 ])
 
-/** Whether any of these partitions of `__transaction_state` holds the transactions; with `abort`, the holder aborts them. */
+/** Asks whether any of these partitions of `__transaction_state` holds the transactions. With `abort`, the holder aborts them. */
 const inquiryItem = struct([
   field('shards', array(int32)),
   field('abort', bool),
   field('transactions', array(openTransaction)),
 ])
-/** Without an error, `verdicts` has a code for each transaction, as `TransactionPartition.inquire` gives it. */
+/** On success, `verdicts` has one code per transaction, as returned by `TransactionPartition.inquire`. */
 const inquiryResult = struct([field('errorCode', int16), field('verdicts', array(int16))])
 
 export type TransactionInquiry = Out<typeof inquiryItem>

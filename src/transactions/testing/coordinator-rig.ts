@@ -1,4 +1,4 @@
-// Test support: a coordinator with one shard in virtual time, over a double of its log and scripted partitions.
+// Test support: a coordinator with one partition in virtual time, over a fake log and scripted data partitions.
 
 import assert from 'node:assert/strict'
 import { asLeaderEpoch, asNodeId } from '../../base/brand.ts'
@@ -21,7 +21,7 @@ export class PartitionDouble implements LocalParticipant {
   readonly index = 0
   readonly isLeader = true
   isReadOnly = false
-  /** What it answers to markers. */
+  /** The error code that it returns for markers. */
   markerError: ErrorCode = ErrorCode.NONE
   readonly markers: TransactionMarker[] = []
   open: UnendedTransaction[] = []
@@ -88,7 +88,7 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
   coordinator.start()
   await time.settle()
 
-  /** Lets no time pass, and fails unless the promise resolves. */
+  /** Returns the promise's result without advancing time, and fails if it is still pending. */
   const now = async <T>(promise: Promise<T>): Promise<T> => {
     const results: T[] = []
     void promise.then((result) => results.push(result))
@@ -102,7 +102,7 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
     const topicIds = names.map((name) => topics.get(name)!.topicId)
     return coordinator.add('t', { ...producer, partitions, topicIds, clientVersion: 0 }, connectedAtMs)
   }
-  /** A new producer of the id `t`, with a transaction in these topics. */
+  /** Initializes a producer with transactional id `t`, and starts a transaction in these topics. */
   const begin = async (names: readonly string[], timeoutMs?: number): Promise<ProducerIdAndEpoch> => {
     const { producer } = await now(init('t', timeoutMs))
     assert.ok(producer !== undefined)

@@ -1,5 +1,4 @@
-// What the Node clients share: the line protocol with the runner (as in host.py), the input file, the digests, and small
-// assertions whose messages name what differed.
+// Shared code of the Node clients: the runner's line protocol (as in host.py), the input file, digests and assertions.
 
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
@@ -30,7 +29,7 @@ export function readRecords(path: string, from: number, to: number): InputRecord
   return records
 }
 
-/** SHA-256 over every record of a partition in order; the same in every client. */
+/** A SHA-256 over a partition's records in order. Every client computes it the same way. */
 export class Digest {
   count = 0
   private readonly sha = createHash('sha256')
@@ -50,7 +49,7 @@ export class Digest {
   }
 }
 
-/** What one group member was given: per partition the first and last offset and how many records. */
+/** The records that one group member received: the first offset, last offset and count for each partition. */
 export class Received {
   assigned: number[] = []
   readonly partitions: Record<string, [first: number, last: number, count: number]> = {}
@@ -95,7 +94,7 @@ export interface Request {
 
 export type Handlers = Readonly<Record<string, (request: Request) => unknown>>
 
-/** Answers requests, one JSON object a line, until standard input ends; then the process exits. */
+/** Serves requests, one JSON object per line, and exits when standard input ends. */
 export function serve(handlers: Handlers): void {
   const answer = async (request: Request): Promise<void> => {
     try {
@@ -111,7 +110,7 @@ export function serve(handlers: Handlers): void {
   lines.on('close', () => process.exit(0))
 }
 
-/** The message, where it was, and what lies below it: some clients bundle the errors of several brokers. */
+/** Formats an error with its location and nested errors, because some clients aggregate the errors of several brokers. */
 function describe(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
   const below = error instanceof AggregateError ? error.errors : error.cause === undefined ? [] : [error.cause]

@@ -1,4 +1,4 @@
-// The codecs that kafkajs leaves to its users: snappy in Java's framing (xerial), lz4 frames, zstd.
+// The compression codecs that kafkajs does not include: snappy with Java's xerial framing, LZ4 frames and zstd.
 
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import kafkajs from 'kafkajs'
@@ -30,7 +30,7 @@ export function xerialCompress(data: Buffer): Buffer {
   return Buffer.concat(parts)
 }
 
-/** Takes both the framed form and one bare snappy block, which librdkafka sends. */
+/** Accepts both xerial framing and the raw snappy block that librdkafka sends. */
 export function xerialDecompress(data: Buffer): Buffer {
   if (!data.subarray(0, 8).equals(xerialMagic.subarray(0, 8))) return Buffer.from(snappy.uncompress(data))
   const parts: Buffer[] = []

@@ -1,4 +1,4 @@
-// kafkajs as a client of the suites. Usage: kafkajs.ts BOOTSTRAP
+// The kafkajs client of the compatibility suites. Usage: kafkajs.ts BOOTSTRAP
 
 import kafkajs from 'kafkajs'
 import type { Consumer, Message } from 'kafkajs'
@@ -110,7 +110,7 @@ async function leave({ member: name }: Request): Promise<void> {
   members.delete(name)
 }
 
-// Scenarios: each gets the name of a topic of its own, not created yet.
+// Each scenario receives a unique topic name. The topic does not exist yet.
 
 async function withAdmin<T>(body: (admin: kafkajs.Admin) => Promise<T>): Promise<T> {
   const admin = kafka.admin()

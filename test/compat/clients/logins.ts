@@ -1,4 +1,5 @@
-// kafkajs and @platformatic/kafka on a node that asks who they are: each writes a record and reads it back as a member of a group.
+// Runs kafkajs or @platformatic/kafka against a node that requires authentication. The client produces a record and consumes it as a
+// group member.
 // Usage: logins.ts kafkajs|platformatic
 
 import { Consumer, Producer, type SASLOptions, stringSerializers } from '@platformatic/kafka'
@@ -62,7 +63,7 @@ function kafkajsFor(access: Access): kafkajs.Kafka {
     ssl: tlsOf(access),
     ...(asked === undefined ? {} : { sasl: sasl as kafkajs.SASLOptions }),
     retry: { retries: 2 },
-    // Its default of 10 s is longer than a login lasts here.
+    // The default of 10 s exceeds the SASL session lifetime in these tests.
     reauthenticationThreshold: 500,
   })
 }
@@ -119,7 +120,7 @@ function within(ms: number, begin: (resolve: () => void, reject: (error: unknown
   })
 }
 
-/** Writes every 50 ms for a while from the first time on; how often. */
+/** Writes every 50 ms for `forMs` after the first write completes. Returns the number of writes. */
 async function steadily(forMs: number, write: () => Promise<unknown>): Promise<number> {
   await write()
   const endMs = Date.now() + forMs

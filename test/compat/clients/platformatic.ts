@@ -1,4 +1,4 @@
-// @platformatic/kafka as a client of the suites. Usage: platformatic.ts BOOTSTRAP
+// The @platformatic/kafka client of the compatibility suites. Usage: platformatic.ts BOOTSTRAP
 
 import { Admin, Consumer, Producer } from '@platformatic/kafka'
 import type { MessagesStream, MessageToProduce } from '@platformatic/kafka'
@@ -115,7 +115,7 @@ async function leave({ member: name }: Request): Promise<void> {
   members.delete(name)
 }
 
-// Scenarios: each gets the name of a topic of its own, not created yet.
+// Each scenario receives a unique topic name. The topic does not exist yet.
 
 async function withAdmin<T>(body: (admin: Admin) => Promise<T>): Promise<T> {
   const admin = new Admin(base)

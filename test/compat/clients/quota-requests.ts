@@ -1,4 +1,4 @@
-// Requests about quotas that are refused, or that change less than they say: each with the errors that Kafka answers.
+// Quota requests that are rejected or only partly applied, each with the error that Kafka returns.
 
 import { RawClient } from '../../../src/broker/testing/raw-client.ts'
 import { NodeNetwork } from '../../../src/env/node/node-network.ts'
@@ -13,7 +13,7 @@ type Changes = Readonly<Record<string, number | null>>
 const { NONE, INVALID_REQUEST, UNSUPPORTED_VERSION } = ErrorCode
 const produce = { producer_byte_rate: 1000 }
 
-/** What is asked for, entry by entry, and the error of each. */
+/** AlterClientQuotas entries, each with its expected error. */
 const altered: readonly (readonly [Entity, Changes, ErrorCode])[] = [
   [[], produce, INVALID_REQUEST],
   [[['topic', 'a']], produce, INVALID_REQUEST],
@@ -92,7 +92,7 @@ const described: readonly (readonly [Component[], strict: boolean, ErrorCode, fo
   ],
 ]
 
-/** Against a server without quotas, which has none afterwards. */
+/** Sends the requests and checks the responses. The server must have no quotas, and is left with none. */
 export async function askAboutQuotas(bootstrap: string): Promise<void> {
   const { host, port } = parseHostPort(bootstrap)!
   const client = await RawClient.connect(new NodeNetwork(), port, { host })

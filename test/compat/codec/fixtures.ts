@@ -1,4 +1,4 @@
-// Writes the golden vectors: bytes that Kafka's own classes agreed to, with the contents as Kafka's JSON.
+// Writes the golden vectors: encodings verified against Kafka's own classes, with their contents in Kafka's JSON format.
 
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,12 +1,12 @@
-// Compares the codec with Kafka's own Java classes on random contents, both ways, for every message and version:
+// Compares the codec with Kafka's own Java classes on random values, in both directions, for every message and version:
 //
-//   what we write for a value  = what Kafka writes for it, byte for byte
-//   what we read from those bytes = the value = what Kafka reads from our bytes
+//   our encoding of a value = Kafka's encoding, byte for byte
+//   our decoding of those bytes = the value = Kafka's decoding of our bytes
 //
 //   node test/compat/codec/run.ts [--cases 50] [--seed 1] [--only ProduceRequest]… [--write-fixtures]
 //
-// Needs Java 17 and Maven; Kafka's jars are kept under .cache/. `--write-fixtures` writes the golden vectors that
-// `npm test` checks without Java.
+// Needs Java 17 and Maven; Kafka's jars are kept under .cache/. `--write-fixtures` writes the golden vectors that `npm test` checks
+// without Java.
 
 import assert from 'node:assert/strict'
 import { API_KEYS } from '../../../src/protocol/api-keys.ts'
@@ -27,11 +27,11 @@ const VECTORS_PER_VERSION = 3
 
 type AnyMessage = MessageFormat<unknown, unknown>
 
-/** The version under which Kafka has the layout; undefined where it has none. */
+/** Returns the version of Kafka's schema that has this layout, or undefined if there is none. */
 function kafkaVersion(message: AnyMessage, version: number): number | undefined {
   // The int16 before the key of a coordinator record is its type; Kafka's schema of each type has one version, 0.
   if (message.name.endsWith('Key')) return 0
-  // Removed in Kafka 4.0; advertised only to be refused.
+  // Kafka 4.0 removed these versions. They are still advertised, but rejected.
   if (message.name.startsWith('Produce') && version < 3) return undefined
   return version
 }
@@ -65,13 +65,13 @@ async function compareMessage(
       })
       vectors.push(compared)
     }
-    // Bounds what is in flight to one version of one message.
+    // Limits the cases in flight to one version of one message.
     await Promise.all(vectors)
   }
   return Promise.all(vectors)
 }
 
-/** Names, keys, versions and header versions of every API. */
+/** Compares the name, key, versions and header versions of every API with Kafka's. */
 function compareApis(theirs: readonly KafkaApi[]): void {
   for (const api of theirs) {
     const entry = Object.entries(API_KEYS).find(([, info]) => info.key === api.key)

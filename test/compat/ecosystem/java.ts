@@ -9,7 +9,7 @@ import { jarsOf, type Library } from '../../../harness/install/java-libraries.ts
 
 export const SMALL_JVM = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xms32m', '-Xmx1g']
 
-/** Returns what starts a main class. One without a package is compiled from the file of its name in this directory. */
+/** Returns a function that starts the main class. A class without a package is compiled from its source file in this directory. */
 export async function javaProgram(
   context: Context,
   library: Library,

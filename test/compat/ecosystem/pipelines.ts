@@ -70,7 +70,7 @@ export async function flinkPipeline(context: Context): Promise<Pipeline> {
   }
 }
 
-/** Each job has a directory of its own, and continues the numbers of the checkpoint that it restored. */
+/** Returns the newest complete checkpoint. Each job has its own directory, but continues the restored checkpoint's numbering. */
 function latestCheckpoint(directory: string): string {
   const numberOf = (file: string): number => Number(/chk-(\d+)\/_metadata$/.exec(file)?.[1])
   const complete = globSync(path.join(directory, '*/chk-*/_metadata'))

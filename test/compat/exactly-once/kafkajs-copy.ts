@@ -22,7 +22,7 @@ const producer = kafka.producer({
   createPartitioner: kafkajs.Partitioners.DefaultPartitioner,
 })
 const consumer = kafka.consumer({ groupId, sessionTimeout: 10_000, maxWaitTimeInMs: 200 })
-/** By partition. When the consumer rejoins its group, it may fetch offsets whose commit marker is still on its way. */
+/** The next offset to copy, by partition. After a rejoin, the consumer may fetch stale offsets while a commit marker is in flight. */
 const nextOffsets = new Map<number, number>()
 let transactions = 0
 

@@ -1,5 +1,5 @@
-// Runs an exactly-once pipeline on three nodes while input flows, kills nodes and instances of the pipeline with SIGKILL, and compares the
-// committed output with what the input demands. kcat writes the input and reads the output, so no client of ours takes part.
+// Runs an exactly-once pipeline on three nodes under continuous input, kills nodes and pipeline instances with SIGKILL, and compares
+// the committed output with the expected output. kcat writes the input and reads the output, so Chronik's own client is not involved.
 
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -18,7 +18,7 @@ export interface PipelineSetup {
   /** A topic, or the path of a file. */
   readonly input: string
   readonly output: string
-  /** For the pipeline's own files. */
+  /** A directory for the pipeline's own files. */
   readonly directory: string
 }
 
@@ -26,7 +26,7 @@ export interface Pipeline {
   readonly name: string
   readonly kills: number
   readonly instances: number
-  /** Of the input and the output. */
+  /** The partition count of the input and output topics. */
   readonly partitions: number
   /** The input is a file that grows, instead of a topic. */
   readonly readsFile?: boolean
@@ -35,11 +35,11 @@ export interface Pipeline {
   start(setup: PipelineSetup, instance: number): Program
   /** Called once, after all instances were started. */
   configure?(setup: PipelineSetup, instances: readonly Program[]): Promise<void>
-  /** The output that these lines must cause. Default: a copy. */
+  /** Returns the expected output for these input lines. By default it equals the input. */
   expected?(lines: readonly string[]): string[]
 }
 
-/** For a test that calls `runUnderKills`. */
+/** The timeout of a test that calls `runUnderKills`. */
 export const KILL_RUN_TIMEOUT_MS = 3_600_000
 const PROGRESS_TIMEOUT_MS = 180_000
 const FEED_INTERVAL_MS = 100
@@ -51,7 +51,7 @@ const NODE_SETTINGS = [
   'transaction.abort.timed.out.transaction.cleanup.interval.ms=1000',
   'group.initial.rebalance.delay.ms=0',
 ]
-/** Taken in turn. */
+/** The kill targets, used in rotation. */
 const VICTIMS = [['node'], ['instance'], ['node', 'instance'], ['node'], ['instance']] as const
 
 export async function runUnderKills(context: Context, pipeline: Pipeline): Promise<void> {
@@ -215,7 +215,7 @@ class KillRun {
   #superviseInstances(after: string): void {
     for (const [instance, { hasEnded, output }] of this.#instances.entries()) {
       if (!hasEnded) continue
-      // The bound stops a client that can never start.
+      // Limit the restarts, so that a client that can never start fails the test.
       const mayExit = this.#pipeline.exitsOnErrors === true && ++this.#counts.exits <= 3 * this.#pipeline.kills
       check(mayExit, `instance ${instance} exited after ${after}\n${output.slice(-4000)}`)
       this.#start(instance)

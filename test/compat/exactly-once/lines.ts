@@ -6,7 +6,7 @@ const WORDS_PER_LINE = 3
 /** kcat reads its input in blocks of 1 KiB, so long lines reach the topic sooner. */
 const PADDING = '.'.repeat(64)
 
-/** `key number padding word word word`. */
+/** Returns a line of the form `key number padding word word word`. */
 export function inputLine(number: number): string {
   const words = Array.from({ length: WORDS_PER_LINE }, (_, i) => {
     return `w${(number * (2 * i + 1) + Math.floor(number / 7)) % VOCABULARY}`
@@ -30,7 +30,7 @@ export function wordCounts(lines: readonly string[]): string[] {
     })
 }
 
-/** Undefined if both have the same records, in the same order for each key. */
+/** Describes the first mismatch, or returns undefined if both have the same records in the same order per key. */
 export function firstDifference(actual: readonly string[], expected: readonly string[]): string | undefined {
   const [found, wanted] = [Map.groupBy(actual, keyOf), Map.groupBy(expected, keyOf)]
   for (const key of new Set([...wanted.keys(), ...found.keys()])) {

@@ -1,4 +1,4 @@
-// Three nodes, a topic that a producer keeps writing to, and the workers of one group that read it.
+// A test fixture with three nodes, a continuously written topic, and the workers of one group that consumes it.
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -57,7 +57,7 @@ export class Trial {
     this.workers = new Workers({ bootstrap, topic: TOPIC, group: GROUP })
   }
 
-  /** The trial is closed when the suite ends. */
+  /** Starts the fixture, which is closed when the suite ends. */
   static async open(context: Context, name: string, partitions: number): Promise<Trial> {
     await buildWorkers()
     const trial = new Trial(path.join(context.directory, name), await context.freePorts(PORTS))
@@ -114,7 +114,7 @@ export class Trial {
     }
   }
 
-  /** Fails early if a worker ends by itself. */
+  /** Waits until `isDone` returns true. Fails early if a worker exits unexpectedly. */
   async until(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
     await waitFor(what, TIMEOUT_MS, () => this.workers.running.length > 0 && isDone(), 300)
   }

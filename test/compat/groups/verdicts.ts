@@ -1,16 +1,16 @@
-// The invariants of consumer groups and share groups, judged from the events that their members reported.
-// Each function returns the violations.
+// Checks the invariants of consumer groups and share groups against the events that their members reported. Each function returns the
+// violations.
 
 import { recordKey } from './trial.ts'
 import type { WorkerEvent } from './workers.ts'
 
 /**
- * A client may hand out a record that it fetched before a leader change, after another member has accepted the new leader's delivery.
- * Workers poll without pause, so that happens within this time.
+ * A client may return a record that it buffered before a leader change, even after another member has accepted the new leader's
+ * redelivery. Workers poll continuously, so such a stale delivery happens within this time.
  */
 const CLIENT_BUFFER_MS = 2_000
 
-/** A worker owns a partition from `assigned` until `revoked` or its death. */
+/** Finds partitions owned by two workers at once. Ownership lasts from `assigned` until `revoked` or `killed`. */
 export function doubleOwners(events: readonly WorkerEvent[]): string[] {
   const terms: { worker: string; partition: number; fromMs: number; toMs: number }[] = []
   for (const { worker, type, partition, timeMs } of events) {
@@ -35,8 +35,8 @@ export function recordsWith(type: WorkerEvent['type'], events: readonly WorkerEv
 }
 
 /**
- * A kill can swallow the confirmation of an acceptance, so the attempt counts here. The caller checks that the group has no lag,
- * which shows that the broker, too, takes the record for finished.
+ * Finds records that were neither accepted nor dead-lettered. An attempt to accept counts, because a kill can lose the confirmation.
+ * The caller checks that the group has no lag, which shows that the broker also considers the record finished.
  */
 export function unfinishedRecords(
   produced: Iterable<string>,
@@ -49,7 +49,7 @@ export function unfinishedRecords(
     .map((key) => `${key} was neither accepted nor dead-lettered`)
 }
 
-/** After a confirmed acceptance a record is not delivered, accepted again or dead-lettered. */
+/** Finds records that were delivered, accepted again or dead-lettered after a confirmed acceptance. */
 export function revivedRecords(events: readonly WorkerEvent[], deadLetters: ReadonlySet<string>): string[] {
   const violations: string[] = []
   const accepted = new Map<string, WorkerEvent>()
@@ -70,7 +70,7 @@ export function revivedRecords(events: readonly WorkerEvent[], deadLetters: Read
   return violations
 }
 
-/** For the report: deliveries that `revivedRecords` puts down to a client's buffer are among these. */
+/** Counts deliveries after an acceptance, for the report. It includes those that `revivedRecords` excuses as buffered. */
 export function readsAfterAcceptance(events: readonly WorkerEvent[]): number {
   const accepted = events.filter(({ type }) => type === 'accepted')
   const acceptedMs = new Map(accepted.map((event) => [recordKey(event), event.timeMs]))

@@ -1,8 +1,8 @@
-// A member of @platformatic/kafka that reports what it does. See workers.ts for the arguments and events.
+// A @platformatic/kafka group member that reports its events. See workers.ts for the arguments and events.
 //
-// The library does not get over a node that Metadata stops listing. A fetch from that node ends the stream. If the node was the
-// coordinator, the library does not look for the new one, and reads on after its session has expired. In both cases the worker does
-// what an application must: it replaces the consumer.
+// The library does not recover when a node disappears from Metadata. A fetch from that node ends the stream. If the node was the
+// coordinator, the library does not find the new one, and keeps consuming after its session has expired. In both cases the worker
+// replaces the consumer, as an application would have to.
 
 import { inspect } from 'node:util'
 import { Consumer } from '@platformatic/kafka'
@@ -42,7 +42,7 @@ async function runConsumer(): Promise<'stop' | 'replace'> {
     for (const partition of now) if (!owned.includes(partition)) report('assigned', partition)
     owned = now
   }
-  // The library has no rebalance listener. Each heartbeat tells the coordinator what the member owns, so that is reported first.
+  // The library has no rebalance listener. Report the assignment before each heartbeat tells the coordinator about it.
   consumer.on('consumer:heartbeat:start', () =>
     own(consumer.assignments?.flatMap(({ partitions }) => partitions) ?? []),
   )

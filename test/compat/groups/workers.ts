@@ -14,7 +14,7 @@ export type Protocol = 'classic' | 'consumer' | 'share'
 
 export interface WorkerEvent {
   readonly worker: string
-  /** The wall clock, which all workers share. */
+  /** Wall-clock time, which is comparable across workers. */
   readonly timeMs: number
   /** `accepting` precedes the acknowledgement, and `accepted` follows its confirmation. The runner adds `killed`. */
   readonly type: 'assigned' | 'revoked' | 'read' | 'accepting' | 'accepted' | 'killed'
@@ -66,7 +66,7 @@ export class Workers {
     this.#subscription = subscription
   }
 
-  /** Oldest first. Throws if a worker has ended by itself. */
+  /** The running workers, oldest first. Throws if a worker has exited unexpectedly. */
   get running(): Worker[] {
     if (this.#failure !== undefined) throw this.#failure
     return [...this.#programs.keys()]
@@ -103,7 +103,7 @@ export class Workers {
     this.start(worker.library, worker.protocol)
   }
 
-  /** The worker leaves its group and exits. */
+  /** Stops the worker gracefully, so that it leaves its group. */
   async stop(worker: Worker): Promise<void> {
     await this.#programs.get(worker)?.finish()
     this.#programs.delete(worker)

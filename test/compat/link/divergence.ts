@@ -1,4 +1,5 @@
-// The source loses records that were copied, while no link runs. It then grows past the copy, so end offsets show nothing.
+// Tests divergence detection. While the link is stopped, the source loses records that were already copied and then grows past the
+// copy, so end offsets do not reveal the loss.
 
 import assert from 'node:assert/strict'
 import { waitFor } from '../../../harness/wait.ts'

@@ -19,9 +19,9 @@ export interface KafkaSourceOptions {
   readonly version: SourceVersion
   readonly directory: string
   readonly brokers: number
-  /** Further lines of every server.properties, the KRaft controller's included. */
+  /** Additional lines for every server.properties, including the KRaft controller's. */
   readonly settings?: readonly string[]
-  /** Of a single broker, beside its plaintext listener: PROTOCOL://host:port. */
+  /** Additional listeners, as PROTOCOL://host:port. Only for a single broker. */
   readonly moreListeners?: readonly string[]
 }
 

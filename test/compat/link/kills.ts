@@ -1,4 +1,4 @@
-// A whole migration with 50 kills of the link, the promotion, the source's brokers and our nodes.
+// Runs a complete migration with 50 kills of the link, the promotion, the source brokers and the Chronik nodes.
 
 import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
@@ -48,7 +48,7 @@ export async function migrateUnderKills(migration: Migration): Promise<void> {
   assert.equal(written.length, EARLY_RECORDS, 'records of producers that connected early')
 }
 
-/** Compacted once and never again, so that both clusters must show the same gaps. */
+/** Creates a topic that is compacted exactly once, so that both clusters must show the same offset gaps. */
 async function createTopicWithGaps(migration: Migration): Promise<void> {
   const { from, admin } = migration
   await migration.createTopic('gaps', 1, COMPACTED)
@@ -93,7 +93,7 @@ async function killWhileCopying(migration: Migration): Promise<Program> {
   return link
 }
 
-/** Each promotion lives longer than the one before, so that the kills meet all of its steps. */
+/** Kills each promotion later than the previous one, so that the kills hit all of its steps. */
 async function killWhilePromoting(migration: Migration): Promise<void> {
   for (let kill = 1; kill <= PROMOTION_KILLS; kill++) {
     const promotion = migration.spawnLink('promote', '--yes')
@@ -110,7 +110,7 @@ async function killNode({ nodes }: Migration): Promise<void> {
   await nodes.start(id)
 }
 
-/** Returns when the broker is in sync again: Kafka may lose acknowledged records if the other one dies sooner. */
+/** Kills and restarts a broker, and waits until it is in sync. Kafka may lose acknowledged records if the other one dies sooner. */
 async function killBroker(migration: Migration, id: number, also?: Program): Promise<void> {
   const { source } = migration
   await source.brokers[id]!.kill()
@@ -139,7 +139,7 @@ async function compareDumps({ from, to }: Migration): Promise<void> {
   assert.deepEqual(await latestByKey(to), await latestByKey(from))
 }
 
-/** The group reads here exactly what it has not read in the source. */
+/** Checks that the group consumes in Chronik exactly the records that it had not consumed in the source. */
 async function checkGroupResumes(migration: Migration, inSource: Program): Promise<void> {
   const readBy = ({ output }: Program): string[] => output.match(/^read \d+ \d+$/gm) ?? []
   const before = new Set(readBy(inSource))

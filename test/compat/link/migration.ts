@@ -1,4 +1,4 @@
-// A real Kafka, three Chronik nodes and the link between them, and how programs that are not ours see both clusters.
+// A migration fixture: a real Kafka, three Chronik nodes, the link between them, and third-party clients that inspect both clusters.
 
 import assert from 'node:assert/strict'
 import { mkdtempSync } from 'node:fs'
@@ -19,7 +19,7 @@ export class Migration {
   readonly context: Context
   readonly source: KafkaSource
   readonly nodes: ClusterProcesses
-  /** Of the source. */
+  /** An admin client of the source cluster. */
   admin: kafkajs.Admin
   readonly from: string
   readonly to: string
@@ -47,7 +47,7 @@ export class Migration {
     return new kafkajs.Kafka({ brokers, retry, logLevel: kafkajs.logLevel.NOTHING }).admin()
   }
 
-  /** In the source, with a replica on every broker, and broker 0 as the leader of partition 0. */
+  /** Creates a topic in the source, with a replica on every broker and broker 0 as the leader of partition 0. */
   async createTopic(topic: string, partitions: number, configs: Record<string, string> = {}): Promise<void> {
     const { brokers } = this.source
     const replicaAssignment = Array.from({ length: partitions }, (_, partition) => ({
@@ -64,17 +64,17 @@ export class Migration {
     return ['link', ...words, '--bootstrap', this.to, ...(needsSource ? ['--from', this.from] : [])]
   }
 
-  /** `chronik link …` in the background. */
+  /** Starts `chronik link …` in the background. */
   spawnLink(...words: string[]): Program {
     return this.context.start(CHRONIK, this.#linkArguments(words))
   }
 
-  /** `chronik link …`, which must succeed. */
+  /** Runs `chronik link …`, which must succeed. */
   link(...words: string[]): Promise<Finished> {
     return runOk(CHRONIK, this.#linkArguments(words), { timeoutMs: COMMAND_TIMEOUT_MS })
   }
 
-  /** `chronik link …`, which must fail. Returns what it printed. */
+  /** Runs `chronik link …`, which must fail, and returns its output. */
   async refusal(...words: string[]): Promise<string> {
     const done = await run(CHRONIK, this.#linkArguments(words), { timeoutMs: COMMAND_TIMEOUT_MS })
     const output = done.stdout.toString() + done.stderr
@@ -82,7 +82,7 @@ export class Migration {
     return output
   }
 
-  /** A role of applications.py; resolves when it is connected. */
+  /** Starts applications.py in the given role, and waits until it is connected. */
   async application(role: string, bootstrap: string): Promise<Program> {
     const script = path.join(import.meta.dirname, 'applications.py')
     const program = this.context.start('/usr/bin/python3', [script, role, bootstrap])
@@ -90,7 +90,7 @@ export class Migration {
     return program
   }
 
-  /** Until the destination has the topic with the same records. */
+  /** Waits until the destination has the topic with the same records as the source. */
   async untilCopied(link: Program, topic: string): Promise<void> {
     await link.until(`the copy of ${topic}`, async () => {
       const { stdout } = await runOk('kcat', ['-L', '-m', '30', '-b', this.to])
@@ -122,7 +122,7 @@ export async function withMigration(
 /** Partition, offset, timestamp, key, headers and value. */
 export type DumpedRecord = readonly [string, string, string, string, string, string]
 
-/** Every record as kcat reads it, by partition and offset. */
+/** Reads every record of a topic with kcat, ordered by partition and offset. */
 export async function dump(
   bootstrap: string,
   topic: string,
@@ -136,13 +136,13 @@ export async function dump(
   return records.sort((a, b) => Number(a[0]) - Number(b[0]))
 }
 
-/** Each line is `key:value`, or a value. */
+/** Produces one record per line with kcat. Each line is `key:value`, or only a value. */
 export async function produce(bootstrap: string, topic: string, lines: readonly string[]): Promise<void> {
   const args = ['-P', '-K:', '-b', bootstrap, '-t', topic, '-X', 'enable.idempotence=true']
   await runOk('kcat', args, { input: `${lines.join('\n')}\n`, timeoutMs: COMMAND_TIMEOUT_MS })
 }
 
-/** Ends an application, which must not have failed. */
+/** Closes the application's standard input and asserts that it exits with 0. */
 export async function finish(application: Program): Promise<void> {
   assert.equal(await application.endInput(), 0, application.output.slice(-2000))
 }

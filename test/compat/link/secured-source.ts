@@ -1,4 +1,4 @@
-// A Kafka with an authorizer and a listener for each way to authenticate, and the client properties files that fit them.
+// A Kafka broker with an authorizer and one listener per authentication method, and the matching client properties files.
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -21,13 +21,13 @@ const AUTHORIZERS = {
 }
 
 export interface SecuredSource {
-  /** Plaintext, where everybody is a super user. */
+  /** The plaintext listener, on which every client is a super user. */
   readonly bootstrap: string
   /** Paths of properties files, all for `User:link`, whose SCRAM password the caller must set. */
   readonly logins: Readonly<Record<string, string>>
 }
 
-/** Stops with the suite. */
+/** Starts the secured Kafka, which is stopped when the suite ends. */
 export async function startSecuredSource(context: Context, version: SourceVersion): Promise<SecuredSource> {
   const directory = path.join(context.directory, `secured-${version}`)
   mkdirSync(directory, { recursive: true })

@@ -1,4 +1,4 @@
-// A Kafka Streams application with exactly-once state is killed in the source, and continues here from its changelog.
+// Kills an exactly-once Kafka Streams application in the source, and resumes it on Chronik from its changelog.
 
 import assert from 'node:assert/strict'
 import path from 'node:path'
@@ -14,7 +14,7 @@ export async function moveStreamsApplication(migration: Migration): Promise<void
   const startAt = (bootstrap: string, state: string) =>
     start(bootstrap, 'lines', 'counts', path.join(context.directory, context.topic(state)))
   const counts = new Map<string, number>()
-  // The application writes every count that a word goes through.
+  // The application emits every intermediate count of each word.
   const expected: string[] = []
   const counted = (word: string): string => {
     counts.set(word, (counts.get(word) ?? 0) + 1)

@@ -1,35 +1,35 @@
-// What a client is told so that it gets in, whatever its library calls it, and what it is asked to do there.
+// Library-independent client credentials, and the requests that the authentication tests send to clients.
 
 export interface Access {
   /** host:port */
   readonly bootstrap: string
-  /** A file with the authorities to trust. */
+  /** The path of the trusted CA certificates. */
   readonly authorities: string
-  /** A file with the client's own certificate and its key. */
+  /** The path of a file with the client's certificate and private key. */
   readonly certificate?: string
-  /** Absent: the certificate says who it is. */
+  /** The SASL mechanism. If absent, the client authenticates with its certificate. */
   readonly mechanism?: Mechanism
   readonly user?: string
   readonly password?: string
-  /** Made for the user, for clients that are handed one. */
+  /** An OAuth token for the user, for clients that are given one directly. */
   readonly token?: string
-  /** Where the user, with the password, gets one: for clients that fetch it themselves. */
+  /** The OAuth token endpoint, for clients that fetch a token with `user` and `password`. */
   readonly tokenEndpoint?: string
 }
 
 export type Mechanism = 'PLAIN' | 'SCRAM-SHA-256' | 'SCRAM-SHA-512' | 'OAUTHBEARER'
 
-/** To write a record, and to read it back as a member of the group. */
+/** Asks the client to produce a record and consume it as a member of the group. */
 export interface EnterRequest {
   readonly access: Access
   readonly topic: string
   readonly group: string
   readonly value: string
-  /** When to give up. */
+  /** The timeout of the whole attempt. */
   readonly patienceMs: number
 }
 
-/** To write records over one connection for a while, without a failure; answered with their number. */
+/** Asks the client to produce over one connection for `forMs` without errors. The response is the record count. */
 export interface StayRequest {
   readonly access: Access
   readonly topic: string

@@ -1,13 +1,13 @@
-// Clients that know how to log in again go on over the same connection, round after round, and no write fails.
+// Tests that clients with SASL re-authentication keep their connection across several sessions, and that no write fails.
 
 import { clientLogins, type LoginClientName } from '../../../harness/docs/client-logins.ts'
 import { check } from '../clients/host.ts'
 import type { LoginBench } from '../suites/logins.ts'
 import type { Test } from '../suite.ts'
 
-/** What the node allows. */
+/** The SASL session lifetime that the node is configured with. */
 export const LOGIN_MS_MAX = 2_000
-/** Several logins long. */
+/** Long enough for several re-authentications. */
 const STAY_MS = 7_000
 
 const names = (Object.keys(clientLogins) as LoginClientName[]).filter((name) => clientLogins[name].again)

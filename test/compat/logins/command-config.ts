@@ -1,11 +1,11 @@
-// Kafka's own tools with `--command-config`, as the administrator and as a user, with the files that `chronik` wrote.
+// Runs Kafka's own tools with `--command-config`, as the administrator and as a user, with the files that `chronik` generated.
 
 import { check, equal } from '../clients/host.ts'
 import type { LoginBench } from '../suites/logins.ts'
 import type { Test } from '../suite.ts'
 
 const TOPIC = 'tools'
-/** Java's user may use it, since the name begins so. */
+/** The user `java` has access to this name through its prefix ACL. */
 const CONSOLE = 'java-console'
 const TOPICS = 'org.apache.kafka.tools.TopicCommand'
 const PATIENCE_MS = 20_000
@@ -19,7 +19,7 @@ export function commandConfigTests(bench: LoginBench): Test[] {
 
 type Run = (main: string, args: string, input?: string) => Promise<string>
 
-/** Runs a tool with one of the files. */
+/** Returns a function that runs a Kafka tool with the given client properties file. */
 function toolWith({ context }: LoginBench, file: string, option = '--command-config'): Run {
   return async (main, args, input) => {
     const all = [...args.split(' '), option, file]
@@ -29,7 +29,7 @@ function toolWith({ context }: LoginBench, file: string, option = '--command-con
   }
 }
 
-/** Makes a topic, and a user with the rights to it, who then gets in. */
+/** Creates a topic and a user with ACLs for it, and checks that the user can connect. */
 async function administer(bench: LoginBench): Promise<void> {
   const { node, clients } = bench
   const run = toolWith(bench, node.settingsFile('admin', 'SCRAM-SHA-512', 'properties'))
@@ -52,7 +52,7 @@ async function administer(bench: LoginBench): Promise<void> {
   check((await run(groups, `${at} --list`)).split('\n').includes(TOPIC), 'the group is listed')
 }
 
-/** Writes and reads on the console, by password, and sees by certificate only what is its own. */
+/** Runs the console producer and consumer with a password, and checks that a certificate user sees only its own resources. */
 async function use(bench: LoginBench): Promise<void> {
   const { node } = bench
   const file = node.settingsFile('java', 'SCRAM-SHA-512', 'properties')

@@ -1,5 +1,5 @@
-// The clients that log in, behind one interface. Most are programs that answer requests (test/compat/clients); kcat is run with the file
-// that `chronik` wrote for it.
+// One interface to the clients of the authentication tests. Most are programs that serve requests (test/compat/clients); kcat runs
+// with the config file that `chronik` generated for it.
 
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
@@ -15,7 +15,7 @@ import { goClients } from '../needs.ts'
 
 export interface LoginClient {
   enter(request: EnterRequest): Promise<void>
-  /** How many records it wrote. */
+  /** Returns the number of records written. */
   stay(request: StayRequest): Promise<number>
 }
 

@@ -1,4 +1,4 @@
-// Who does not belong hears it soon, in words that a person understands, and the log of the node has the reason.
+// Tests that a rejected client promptly gets an understandable error, and that the node logs the reason.
 
 import { waitFor } from '../../../harness/wait.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
@@ -9,21 +9,21 @@ import type { Test } from '../suite.ts'
 import type { Access } from './access.ts'
 
 const PATIENCE_MS = 3_000
-/** For all clients at once, with the time that they take to begin and to end. */
+/** The time limit for all clients, which run concurrently, including their startup and shutdown. */
 const HEARD_MS_MAX = 30_000
-/** The node logs one line a second for things that happen again and again. */
+/** The node rate-limits repeated log messages to one per second. */
 const LOG_INTERVAL_MS = 1_000
 
-/** Its old way to log in knows no answer that says why, as with Kafka. */
+/** This client's legacy SASL handshake has no response that could carry the reason. The same happens with Kafka. */
 const OLD_WAY = { 'kafka-python-2': /NoBrokersAvailable.*authenticating/ }
 
 interface Refusal {
   readonly name: string
   readonly way: LoginWay
-  /** What is wrong with the client. */
+  /** The incorrect settings that cause the rejection. */
   readonly wrong: Partial<Access> & { readonly topic?: string }
   readonly says: RegExp
-  /** Those whose own words say less. */
+  /** Overrides `says` for clients whose error messages are less specific. */
   readonly others?: Partial<Readonly<Record<LoginClientName, RegExp>>>
   readonly logged: readonly RegExp[]
 }
@@ -75,14 +75,14 @@ export function refusalTests(bench: LoginBench): Test[] {
   return refusals.map((refusal) => refusalTest(bench, refusal))
 }
 
-/** Where the node does not offer PLAIN. */
+/** Tests the rejection of a disabled mechanism. The node must not offer PLAIN. */
 export function mechanismTest(bench: LoginBench): Test {
   return refusalTest(bench, {
     name: 'a mechanism that is not enabled',
     way: 'PLAIN',
     wrong: {},
     says: /mechanism/i,
-    // Beyond that they say it in their logs.
+    // These clients give the details only in their logs.
     others: { 'kafka-python-2': /NoBrokersAvailable/, sarama: /run out of available brokers/ },
     logged: [/a SASL client was rejected .* mechanism=PLAIN reason="the mechanism is not enabled"/],
   })

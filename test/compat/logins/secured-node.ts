@@ -1,5 +1,5 @@
-// A node that lets in only who belongs, made as its users make one: `chronik secure init`, then `chronik user add` and `chronik secure
-// client` for every client. Each may use what begins with its own name, and nothing else.
+// A node that requires authentication, set up as an operator would: `chronik secure init`, then `chronik user add` and `chronik
+// secure client` for every client. Each client may access only the resources prefixed with its name.
 
 import kafkajs from 'kafkajs'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -11,7 +11,7 @@ import type { LoginWay } from '../../../harness/docs/client-logins.ts'
 import type { Access } from './access.ts'
 import { AUDIENCE, ISSUER, TokenIssuer } from './token-issuer.ts'
 
-/** The harness sees on a first listener that the node answers. It asks for nothing, and whoever comes there may do nothing. */
+/** Port offsets. The harness checks readiness on the first listener, which has no authentication and grants no access. */
 const PORTS = { harness: 0, http: 1, passwords: 2, certificates: 3, count: 4 } as const
 
 const SETTINGS = [
@@ -34,7 +34,7 @@ export class SecuredNode {
     this.#port = port
   }
 
-  /** Makes an authority, the files of the administrator, and a client for each name. */
+  /** Creates a CA, the administrator's files, and a client for each name. */
   async prepare(names: readonly string[]): Promise<void> {
     rmSync(this.directory, { recursive: true, force: true })
     mkdirSync(this.directory, { recursive: true })
@@ -70,7 +70,7 @@ export class SecuredNode {
     await admin.disconnect()
   }
 
-  /** Again with other settings, where it runs. */
+  /** Starts the node with these settings, stopping it first if it is running. */
   async start(settings: readonly string[]): Promise<void> {
     await this.#server?.stop()
     const listeners = [`SASL_SSL://${this.bootstrap}`, `SSL://${this.bootstrapForCertificates}`]
@@ -92,7 +92,7 @@ export class SecuredNode {
     await this.#server?.stop()
   }
 
-  /** What `chronik` prints with these arguments. */
+  /** Runs `chronik` with these arguments and returns its output. */
   async chronik(...args: readonly string[]): Promise<string> {
     const program = process.env['CHRONIK_BIN'] ?? path.join(packageRoot(), 'bin/chronik')
     const { stdout } = await runOk(program, args, { cwd: this.directory })
@@ -116,12 +116,12 @@ export class SecuredNode {
     return this.#file('secure/authority.pem')
   }
 
-  /** What somebody else has made for other nodes. */
+  /** An unrelated CA and a certificate issued by it. */
   get elsewhere(): { readonly authorities: string; readonly certificate: string } {
     return { authorities: this.#file('elsewhere/authority.pem'), certificate: this.#file('elsewhere/stranger.pem') }
   }
 
-  /** One of those that the commands made. */
+  /** Returns the path of a client config file that the `chronik` commands generated. */
   settingsFile(name: string, way: LoginWay, kind: 'properties' | 'kcat'): string {
     const folder = way === 'certificate' || name === 'admin' ? 'secure' : 'clients'
     return this.#file(`${folder}/${name}.${kind}`)
@@ -141,7 +141,7 @@ export class SecuredNode {
     return { ...access, token: tokens.tokenFor(name), tokenEndpoint: tokens.tokenUrl }
   }
 
-  /** What the node has logged. */
+  /** The node's log output. */
   get log(): string {
     return readFileSync(this.#file('server.out'), 'utf8')
   }

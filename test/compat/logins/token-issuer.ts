@@ -1,4 +1,4 @@
-// An identity provider over HTTP: it publishes its keys, and gives a token to whoever names a user.
+// A test identity provider over HTTP. It publishes its keys, and issues a token for any user name.
 
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -14,7 +14,7 @@ export class TokenIssuer {
   readonly #server = createServer((request, response) => {
     response.setHeader('content-type', 'application/json')
     if (request.url === '/keys') return response.end(this.provider.published)
-    // The client names the user in the header, as OAuth 2.0 has it for client credentials.
+    // As in the OAuth 2.0 client credentials flow, the Authorization header names the user.
     const [, credentials = ''] = (request.headers.authorization ?? '').split(' ')
     const [user = ''] = Buffer.from(credentials, 'base64').toString().split(':')
     const token = { access_token: this.tokenFor(user), token_type: 'Bearer', expires_in: LIFE_S }

@@ -1,4 +1,4 @@
-// Chronik's S3 client for a server of the tests.
+// Creates Chronik's S3 client for a test server.
 
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { S3Client } from '../../../src/objects/s3-client.ts'

@@ -1,6 +1,6 @@
-// The contract of object stores on a real S3 server, with each way to reach one. Run by the suite `objects`.
-//   --directory D   where its servers keep their objects
-//   --port N        on which they listen, and the next one
+// Runs the object store contract tests against a real S3 server, with each way of connecting to it. Run by the suite `objects`.
+//   --directory D   where the servers store their objects
+//   --port N        the first of the two ports that they listen on
 
 import assert from 'node:assert/strict'
 import * as dns from 'node:dns'
@@ -31,17 +31,17 @@ const ports = { plain: Number(given.port), encrypted: Number(given.port) + 1 }
 
 const BUCKET = 'objects'
 const REGION = 'eu-central-1'
-/** The smallest that S3 takes. */
+/** The smallest part that S3 accepts. */
 const PART_BYTES = 5 * 1024 * 1024
-/** Its buckets are hosts below it. */
+/** Virtual-hosted buckets are subdomains of this domain. */
 const DOMAIN = 's3.test'
 const KEYS = { accessKeyId: ACCESS_KEY, secretAccessKey: SECRET_KEY }
 
-/** No resolver knows the hosts of the buckets. */
+/** Resolves the bucket host names to loopback, because DNS does not know them. */
 const lookUp: LookUp = (host, options, done) =>
   dns.lookup(host.endsWith(`.${DOMAIN}`) ? '127.0.0.1' : host, options, done)
 
-/** Each store has a folder of its own. */
+/** A counter that gives each store its own key prefix. */
 let folders = 0
 const env = { ...nodeEnv(), outgoingHttp: new NodeOutgoingHttp(new HostNames(lookUp)) }
 const authority = new TestAuthority('authority')
@@ -100,7 +100,7 @@ const ways: Readonly<Record<string, Partial<S3Options>>> = {
 for (const [name, options] of Object.entries(ways)) {
   objectStoreContract(name, (body) => body(storeWith(options)))
 
-  test(`${name}: a large object goes in parts`, async () => {
+  test(`${name}: a large object uses a multipart upload`, async () => {
     const store = storeWith(options)
     const bytes = testBytes(2 * PART_BYTES + 5)
     await store.put('large', objectBody(bytes))
@@ -113,7 +113,7 @@ for (const [name, options] of Object.entries(ways)) {
   })
 }
 
-test('a node reaches what its settings name', async () => {
+test('a node connects to the object store that its configs specify', async () => {
   const keys = { 'chronik.s3.access.key.id': ACCESS_KEY, 'chronik.s3.secret.access.key': SECRET_KEY }
   const keysFile = `[default]\naws_access_key_id = ${ACCESS_KEY}\naws_secret_access_key = ${SECRET_KEY}\n`
   const plain = { 'chronik.s3.endpoint': `http://127.0.0.1:${ports.plain}` }
@@ -141,7 +141,7 @@ test('a node reaches what its settings name', async () => {
   }
 })
 
-test('who is refused is told what to do', async () => {
+test('the error for a rejected request says how to fix it', async () => {
   const told = async (store: ObjectStore): Promise<string> => {
     const error: unknown = await store.get('a').catch((failure: unknown) => failure)
     assert.ok(error instanceof ObjectStoreError && error.code === 'refused', String(error))

@@ -1,4 +1,4 @@
-// The contract of object stores on an S3 server that is running already. Run by the suites `store-*`.
+// Runs the object store contract tests against an S3 server that is already running. Run by the suites `store-*`.
 //   --endpoint URL, --bucket NAME
 
 import assert from 'node:assert/strict'
@@ -29,7 +29,7 @@ test('it passes the startup check without a warning', async () => {
   assert.equal(client.hasIgnoredRange, false)
 })
 
-test('a multipart object reads back whole, and across its parts', async () => {
+test('a multipart object can be read in full and across part boundaries', async () => {
   const store = new S3Store(newClient())
   const bytes = testBytes(2 * PART_BYTES_MIN + 5)
   await store.put('large', objectBody(bytes))

@@ -8,14 +8,14 @@ import { s3Server } from '../needs.ts'
 export const SERVER_KINDS = ['versitygw', 'SeaweedFS', 'rclone'] as const
 export type ServerKind = (typeof SERVER_KINDS)[number]
 
-/** SeaweedFS needs so many, from the S3 port on. The others need one. */
+/** The number of consecutive ports that SeaweedFS needs, starting at the S3 port. The other servers need one. */
 export const SERVER_PORTS = 8
 
 export interface ServerPlace {
   /** Has the subdirectories `buckets` and `attributes`. */
   readonly directory: string
   readonly port: number
-  /** versitygw reads the two from its environment. */
+  /** versitygw reads both keys from its environment instead. */
   readonly accessKey: string
   readonly secretKey: string
 }
@@ -30,7 +30,7 @@ export const serverCommands: Readonly<
     ...['-attributes', path.join(directory, 'attributes')],
   ],
 
-  // It looks for updates only in its command `selfupdate`.
+  // rclone checks for updates only in its `selfupdate` command.
   rclone: ({ directory, port, accessKey, secretKey }) => [
     rclone,
     ...['serve', 's3', path.join(directory, 'buckets')],

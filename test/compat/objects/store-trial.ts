@@ -1,4 +1,4 @@
-// One S3 server under a three-node cluster that tiers to it and is backed up to it, while nodes, server and commands are killed.
+// Tests tiered storage and backup of a three-node cluster against one S3 server, while killing nodes, the server and commands.
 
 import { createHash } from 'node:crypto'
 import { mkdirSync, readdirSync } from 'node:fs'
@@ -21,7 +21,7 @@ export const TRIAL_PORTS = PORTS + SERVER_PORTS
 const TOPIC = 'orders'
 const PARTITIONS = [0, 1]
 const ROUNDS = 6
-/** Of each partition. Records have 4 KB, so a round closes about two segments of each. */
+/** Records per partition and round. Records are 4 KB, so a round rolls about two segments per partition. */
 const ROUND_RECORDS = 500
 const RECORDS = ROUNDS * ROUND_RECORDS
 const WAIT_MS = 240_000
@@ -63,7 +63,7 @@ export class StoreTrial {
     await client.send({ doing: 'create the bucket', method: 'PUT' })
   }
 
-  /** Each round of producing kills the server, or a node and the backup. Then it reads everything, mostly from the bucket. */
+  /** Produces in rounds that each kill the server, or a node and the backup. Then reads everything, mostly from tiered storage. */
   async tier(): Promise<void> {
     const cluster = this.#cluster
     await cluster.open()
@@ -75,7 +75,7 @@ export class StoreTrial {
       await Promise.all([...PARTITIONS.map((one) => this.#produce(one, round)), this.#kill(round)])
     }
     await this.#untilTiered()
-    // Nothing is left in the nodes' memory either.
+    // Restart the nodes too, so that nothing is served from their caches.
     await Promise.all(cluster.ids.map((id) => cluster.kill(id)))
     await this.#restartServer()
     await cluster.open()
@@ -90,7 +90,7 @@ export class StoreTrial {
     await this.#run(['backup', 'verify'], this.#store)
   }
 
-  /** Into a new cluster. The first attempt is killed once it has written records, and so is the server during the second. */
+  /** Restores into a new cluster. Kills the first attempt once it has written records, and the server during the second. */
   async restore(): Promise<void> {
     check(this.#original.length > 0, 'the tiering test must pass first')
     await this.#killCommand()
@@ -145,7 +145,7 @@ export class StoreTrial {
     await this.#kcat.kcat([...where, ...how], { input: lines.join('\n'), timeoutMs: WAIT_MS })
   }
 
-  /** Lines with timestamp, offset, headers, key and value. Checks all but the timestamps against what was produced. */
+  /** Reads all records as lines of timestamp, offset, headers, key and value, and verifies all but the timestamps. */
   #readAll(): Promise<readonly (readonly string[])[]> {
     const read = async (partition: number): Promise<readonly string[]> => {
       const where = ['-C', '-E', '-q', '-e', '-t', TOPIC, '-p', String(partition), '-o', 'beginning']
@@ -191,7 +191,7 @@ export class StoreTrial {
     return this.#command
   }
 
-  /** A command that has given up by itself is a failure. */
+  /** Kills the background command. Throws if it had already failed. */
   async #killCommand(): Promise<void> {
     const command = this.#command
     this.#command = undefined

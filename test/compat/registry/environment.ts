@@ -1,4 +1,4 @@
-// Installs the foreign programs of the registry suite into the cache, in pinned versions.
+// Installs pinned versions of the registry suite's third-party programs into the cache.
 
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -18,7 +18,7 @@ const PYTHON_PACKAGES = [
 ]
 const NODE_PACKAGE = '@confluentinc/schemaregistry@1.10.1'
 const TESTS_REPOSITORY = 'https://github.com/confluentinc/confluent-kafka-python'
-/** Version 2.15.0. The packages on PyPI leave the tests out. */
+/** The commit of version 2.15.0. The PyPI packages do not include the tests. */
 const TESTS_COMMIT = '8b1c7a613434eee3d0e1287d624d7af04932f410'
 const patient = { timeoutMs: 600_000 }
 
@@ -35,7 +35,7 @@ async function cached(pins: string, fill: (directory: string) => Promise<void>):
   return directory
 }
 
-/** Returns the interpreter. */
+/** Installs the Python packages, and returns the interpreter's path. */
 export async function installPython(): Promise<string> {
   const environment = await cached(PYTHON_PACKAGES.join(' '), async (directory) => {
     const hasVenv = () => works('python3', ['-c', 'import ensurepip, venv'])
@@ -55,7 +55,7 @@ export async function installJavaScript(): Promise<string> {
   return path.join(prefix, 'node_modules')
 }
 
-/** Returns the program. */
+/** Builds the Go client and returns its path. */
 export const installGo = (): Promise<string> => goProgram('registry-go', path.join(import.meta.dirname, 'go')).build()
 
 /** Returns a checkout. CONFLUENT_KAFKA_PYTHON_GIT names another clone to take it from. */

@@ -22,11 +22,11 @@ interface Job {
   readonly url: string
   readonly topic: string
   readonly format: Format
-  /** False: the schema was registered as text, as a deployment pipeline does, and the writer must find it. */
+  /** If false, the schema is registered beforehand as text, as by a deployment pipeline, and the writer must look it up. */
   readonly register: boolean
   readonly schema: object
   readonly record: object
-  /** In base64. With it, the job is to read; without it, to write `record`. */
+  /** The base64 value to deserialize. If absent, the job serializes `record`. */
   readonly value?: string
 }
 
@@ -97,7 +97,7 @@ async function prepareLibraries(context: Context): Promise<Record<string, Librar
   }
 }
 
-/** Writers that register share the default context. Those that look up get one where no serializer has registered. */
+/** Auto-registering writers share the default schema context. Lookup-only writers use one where no serializer has registered. */
 async function prepareJob(context: Context, baseUrl: string, format: Format, register: boolean): Promise<Job> {
   const { order, address, name } = FORMATS[format]
   const url = register ? baseUrl : `${baseUrl}/contexts/.declared`

@@ -1,4 +1,4 @@
-// A script for group configs.
+// A script that compares the brokers' handling of group configs.
 
 import { APIS } from '../../../src/protocol/apis.ts'
 import { GROUP_RESOURCE, type Script } from './conversation.ts'

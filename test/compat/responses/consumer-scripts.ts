@@ -19,7 +19,7 @@ function beat(c: Conversation, label: string, memberId: string, memberEpoch: num
   return c.ask(label, APIS.ConsumerGroupHeartbeat, request)
 }
 
-/** Returns the member's epoch. */
+/** Joins the group and returns the member epoch. */
 export async function join(c: Conversation, label: string, memberId: string, topic: Topic, rest: Heartbeat = {}) {
   const subscription = { subscribedTopicNames: [topic.name], serverAssignor: 'range' }
   const request = { rebalanceTimeoutMs: 60_000, topicPartitions: [], ...subscription, ...rest }

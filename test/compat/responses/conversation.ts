@@ -34,12 +34,12 @@ const TIMES = /^(transactionStartTimeMs|lastTimestamp)$/
 const TERMS = /^(leaderEpoch|coordinatorEpoch)$/
 
 export class Conversation {
-  /** By the labels of the steps. */
+  /** The recorded responses, keyed by step label. */
   readonly responses = new Map<string, Fields>()
   /** The script's name, which is also its group id or transactional id, and the prefix of its topics. */
   readonly id: string
   readonly #port: number
-  /** Names for the ids that a broker chooses. */
+  /** Stable aliases for broker-generated ids, so that responses can be compared. */
   readonly #aliases = new Map<unknown, string>()
   readonly #connections = new Map<string, BrokerConnection>()
   #producers = 0
@@ -50,8 +50,8 @@ export class Conversation {
   }
 
   /**
-   * Sends the request and records its response, unless the label is empty. `until` repeats the request while the broker works in
-   * the background; if it never holds, the last response is recorded.
+   * Sends the request and records its response, unless the label is empty. The request is repeated until `until` holds, to wait for
+   * background work; if it never holds, the last response is recorded.
    */
   async ask<Input, Response>(
     label: string,

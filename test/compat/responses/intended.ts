@@ -2,7 +2,7 @@
 
 export interface IntendedDifference {
   readonly script: RegExp
-  /** Matches a line of `differences`. */
+  /** Matches a line that `differences` returns. */
   readonly line: RegExp
   readonly reason: string
 }

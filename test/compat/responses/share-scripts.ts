@@ -51,7 +51,7 @@ function topicsOf({ topicId }: Topic, acks: readonly Ack[] = [], partitionIndex 
   return [{ topicId, partitions: [{ partitionIndex, acknowledgementBatches }] }]
 }
 
-/** A member's share session for partition 0 of a topic, on a connection of its own. Its epoch rises with each request that passes. */
+/** A member's share session for partition 0 of a topic, on its own connection. Each successful request increments the epoch. */
 class Session {
   epoch = 0
   readonly #c: Conversation
@@ -64,7 +64,7 @@ class Session {
     this.#topic = topic
   }
 
-  /** Waits long only where records are expected, since Kafka loads a share partition in the background. */
+  /** Fetches with a long wait, for when records are expected, because Kafka loads a share partition in the background. */
   take(label: string, rest: Fetch = {}, acks: readonly Ack[] = []) {
     return this.fetch(label, { maxWaitMs: 10_000, ...rest }, acks)
   }
@@ -88,7 +88,7 @@ class Session {
   }
 }
 
-/** A topic with batches of these sizes, and the sessions of two members. */
+/** Creates a topic with batches of these sizes, and share sessions for two members. */
 async function queue(c: Conversation, batches: readonly number[], configs = {}) {
   const topic = await c.createTopic('t', 1)
   await c.configureGroup({ ...EARLIEST, ...configs })

@@ -57,7 +57,7 @@ function write(
   return c.produce(label, topic, 2, { ...batch, transactionalId, index, version: versions.produce })
 }
 
-/** Returns the producer of the next transaction. */
+/** Ends the transaction, and returns the producer id and epoch for the next one. */
 async function end(
   c: Conversation,
   label: string,
@@ -92,7 +92,7 @@ async function inspect(c: Conversation, when: string, { name, topicId }: Topic):
   })
 }
 
-/** Producers that no coordinator knows like this. */
+/** Returns invalid variants of the producer, which the coordinator must reject. */
 const impostorsOf = (producer: Producer): Record<string, Producer> => ({
   'an unknown transactional id': { ...producer, transactionalId: 'unknown' },
   'an empty transactional id': { ...producer, transactionalId: '' },
@@ -101,7 +101,7 @@ const impostorsOf = (producer: Producer): Record<string, Producer> => ({
   'a future epoch': { ...producer, producerEpoch: producer.producerEpoch + 2 },
 })
 
-/** A producer with epoch 2. */
+/** Initializes the producer three times, so that its epoch is 2. */
 async function seasoned(c: Conversation): Promise<Producer> {
   await init(c, '')
   await init(c, '')

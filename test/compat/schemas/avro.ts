@@ -1,4 +1,4 @@
-// Compares our Avro verdicts and printed schemas with those of Apache Avro's Java library.
+// Compares our Avro compatibility results and printed schemas with those of Apache Avro's Java library.
 
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'

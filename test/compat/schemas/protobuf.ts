@@ -53,7 +53,7 @@ export async function compareWithProtoc(directory: string): Promise<string> {
       if (method.options !== undefined && toBinary(MethodOptionsSchema, method.options).length === 0)
         delete method.options
     }
-    // The serialized form of text has the implicit messages last; that of a descriptor keeps protoc's order.
+    // Implicit messages come last when serialized from text, but keep protoc's order when serialized from a descriptor.
     assert.deepEqual(asJson(parsedAs(name, text)), asJson(theirs))
     const base64 = Buffer.from(toBinary(FileDescriptorProtoSchema, theirs)).toString('base64')
     printed.set(name, canonical(base64).text)
@@ -72,7 +72,7 @@ export async function compareWithProtoc(directory: string): Promise<string> {
   return `protobuf: ${compiled.file.length} files, 0 differences`
 }
 
-/** Without the map entries and groups that follow the last other message, whose order follows that of the printed fields. */
+/** Lists the message names, except trailing map entries and groups, whose order depends on how the fields are printed. */
 function messageNames(file: FileDescriptorProto): string[][] {
   return protoScopes(file)
     .map(({ name, message, messages, extensions }) => {

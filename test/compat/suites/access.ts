@@ -1,5 +1,4 @@
-// Who may do what, decided by Kafka's own authorizer and by ours: the same rules and questions. A test replays Kafka's answers without
-// Java.
+// Compares Kafka's authorizer with ours on the same ACLs and requests. A unit test replays Kafka's decisions without Java.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'

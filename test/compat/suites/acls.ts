@@ -1,4 +1,4 @@
-// Access rules as Kafka's own tool and other admin clients make, list and remove them, on a server that has access control.
+// Creates, lists and deletes ACLs with Kafka's own tool and other admin clients, on a server with an authorizer.
 
 import path from 'node:path'
 import kafkajs from 'kafkajs'

@@ -1,4 +1,4 @@
-// Our codec against Kafka's own Java classes, byte for byte; a program of its own (codec/run.ts says what it compares).
+// Compares our codec with Kafka's own Java classes byte for byte, by running codec/run.ts.
 
 import path from 'node:path'
 import { runOk } from '../../../src/chaos/processes/process.ts'

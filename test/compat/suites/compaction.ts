@@ -1,10 +1,10 @@
-// Compacted topics as clients see them: of each key the newest record stays, with its offset; keys are required.
+// Tests compacted topics through clients: the latest record of each key survives at its offset, and keys are required.
 
 import { waitFor } from '../../../harness/wait.ts'
 import { check, equal } from '../clients/host.ts'
 import type { Context, Suite } from '../suite.ts'
 
-/** The cleaner looks every 15 s, and tombstones take another look. */
+/** The cleaner runs every 15 s, and removing tombstones takes a second pass. */
 const WAIT_MS = 100_000
 const KEYS = 50
 const ROUNDS = 80
@@ -58,7 +58,7 @@ async function newestStays(context: Context): Promise<void> {
     lines.push(`k${key}:`)
     newest.delete(`k${key}`)
   }
-  // What follows seals the segments before: the last one is never compacted.
+  // Roll the earlier segments with filler records, because the active segment is never compacted.
   for (let i = 0; i < 2_500; i++) lines.push(`last:${String(i).padEnd(VALUE_BYTES, '.')}`)
   newest.set('last', String(2_499).padEnd(VALUE_BYTES, '.'))
   await send(lines)
@@ -88,7 +88,7 @@ async function newestStays(context: Context): Promise<void> {
   for (const [key, value] of newest) equal(seen.get(key), value, `the newest of ${key}`)
 }
 
-/** Each value fills a segment. Of those before the last one, which is never compacted, the newest stays. */
+/** Each value fills a segment. The active segment is never compacted, so the latest value before it survives too. */
 async function outlived(context: Context): Promise<void> {
   const topic = context.topic('outlived')
   await context.createTopics({ topic, numPartitions: 1, configEntries: COMPACTED })

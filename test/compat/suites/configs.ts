@@ -1,4 +1,4 @@
-// Kafka's own list of configs, with which src/base/config is compared: a test reads it without Java.
+// Checks a fixture of Kafka's config definitions. A unit test compares src/base/config with it, without Java.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'

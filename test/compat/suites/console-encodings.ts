@@ -1,4 +1,4 @@
-// The console's filters and forms do what was meant with schemas, binary keys and JSON escapes, or say what they left out.
+// Tests that the console's filters and forms handle schemas, binary keys and JSON escapes, or report what they skipped.
 
 import { readFileSync } from 'node:fs'
 import type { RecordPage } from '../../../console/api/types.ts'

@@ -19,7 +19,7 @@ export function exactTests(bench: ConsoleBench): readonly Test[] {
   ]
 }
 
-/** Creates the topic, produces each message by itself, and opens the topic's messages. */
+/** Creates the topic, produces each message separately, and opens the topic's messages view. */
 async function showTopic(
   { console, cluster }: ConsoleBench,
   topic: string,
@@ -126,7 +126,7 @@ async function oddNames(console: ConsolePage): Promise<void> {
     await page.getByRole('heading', { name: 'Consumer groups', exact: true }).waitFor()
   }
   equal((await console.api<GroupPage>('/groups?topic=odd')).groups, [], 'the groups that are left')
-  // A page may poll for its group while that is deleted.
+  // The page may still poll the group while it is being deleted, which causes a 404.
   equal(console.complaints(/status of 404/), [], 'complaints of the page')
 }
 
@@ -161,7 +161,7 @@ async function resetPartitions(console: ConsolePage): Promise<void> {
   await resetTo(['–', '1', '3'], [0, 1, 3])
 }
 
-/** The responses are those of a node that has lost its quorum. */
+/** Mocks the responses of a node that has lost its quorum. */
 async function incomplete({ open, cluster }: ConsoleBench): Promise<void> {
   const console = await open(cluster.httpPort(1))
   const { page } = console

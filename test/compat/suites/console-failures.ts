@@ -1,11 +1,11 @@
-// The console while nodes are killed: it says so at once, stays true, and comes back by itself.
+// Tests that the console reports killed nodes immediately, stays accurate, and recovers automatically.
 
 import type { ClusterStatus, TopicDetail } from '../../../console/api/types.ts'
 import { equal } from '../clients/host.ts'
 import type { Test } from '../suite.ts'
 import type { ConsoleBench } from './console.ts'
 
-/** What a browser says of a server that is gone. */
+/** The browser's error for an unreachable server. */
 const GONE = /net::ERR_/
 
 export function failureTests(bench: ConsoleBench): readonly Test[] {
@@ -49,7 +49,7 @@ async function ownNodeKilled({ console, cluster }: ConsoleBench): Promise<void> 
   await console.shows('Live from node 1')
   await cluster.kill(1)
   await console.shows(/^No updates since \d\d:\d\d:\d\d$/)
-  // Another node goes on by itself.
+  // The page fails over to another node automatically.
   await console.shows(/^Live from node [23]$/)
   await console.shows('2 of 3 nodes are up')
   await cluster.start(1)

@@ -13,7 +13,7 @@ export const SASL_WITH_ACLS: readonly string[] = [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
 ]
 
-/** On a node of its own, which is given a secret in a file. */
+/** Runs `use` on the console of a separate node that requires authentication and reads its secret from a file. */
 export async function guarded(
   { open, cluster, directory }: ConsoleBench,
   given: { readonly name: string; readonly secret: string; readonly settings: readonly string[] },

@@ -1,4 +1,4 @@
-// A chaos report to look at: made as a run makes it, of findings that are made up.
+// Writes a sample chaos report from invented findings, with the same code as a real run.
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'

@@ -14,10 +14,10 @@ export function securityTests(bench: ConsoleBench): readonly Test[] {
   ]
 }
 
-/** A name that no URL path can hold. */
+/** A user name that can't be a URL path segment. */
 const USER = '..'
 
-/** Without the last cell, which holds buttons. */
+/** Waits until the table has these rows, ignoring the last cell, which holds buttons. */
 function showsRows(console: ConsolePage, table: string, wanted: readonly (readonly string[])[]): Promise<void> {
   const shown = async (): Promise<unknown> => (await console.rows(table)).map((cells) => cells.slice(0, -1))
   return console.same(table, shown, async () => wanted)

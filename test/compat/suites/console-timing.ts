@@ -1,26 +1,26 @@
-// What the console does a while later, on a page whose clock the test moves: a timer never undoes what happened after it was set.
+// Tests the console's timers with a fake clock: a timer must never undo something that happened after it was set.
 
 import { equal } from '../clients/host.ts'
 import type { ConsolePage } from '../console-page.ts'
 import type { Test } from '../suite.ts'
 import type { ConsoleBench } from './console.ts'
 
-/** The page has drawn itself after so long, and no timer of the console has run out. */
+/** Long enough for the page to render, but shorter than any of the console's timers. */
 const FRAMES_MS = 100
 
 export function timingTests(bench: ConsoleBench): readonly Test[] {
   const test = (name: string, topic: string, use: Use): Test => ({ name, run: () => withStillClock(bench, topic, use) })
   return [
-    test('a confirmation outlasts the one before', 'confirmed', confirmations),
+    test("a confirmation is not cleared by the previous one's timer", 'confirmed', confirmations),
     test('typing does not undo a later choice', 'typed', laterChoice),
-    test('typing does not lead back to a view that was left', 'left', leftView),
-    test('the fields of a search follow the address', 'followed', followedAddress),
+    test('typing does not navigate back to a view that the user has left', 'left', leftView),
+    test('the search fields follow the URL', 'followed', followedAddress),
   ]
 }
 
 type Use = (console: ConsolePage, topic: string) => Promise<void>
 
-/** The page shows the messages of a new topic, and its time passes only when the test says so. */
+/** Runs `use` on the messages view of a new topic, with a paused clock that the test advances. */
 async function withStillClock(bench: ConsoleBench, topic: string, use: Use): Promise<void> {
   const console = await bench.open(bench.cluster.httpPort(1))
   const { page } = console
@@ -52,7 +52,7 @@ async function confirmations(console: ConsolePage): Promise<void> {
   await write(0)
   await clock.runFor(3000)
   const second = await write(1)
-  // The time of the first one runs out before the page has had another frame.
+  // The first confirmation's timer fires before the page renders another frame.
   await clock.fastForward(4000)
   equal(await said(), second, 'the confirmation after four seconds')
   await clock.runFor(3000)

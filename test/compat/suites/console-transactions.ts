@@ -1,4 +1,4 @@
-// Transactions and queues in the console: what an open transaction hides, its abort, and the page of a share group.
+// Tests transactions and share groups in the console: records hidden by an open transaction, its abort, and the share group page.
 
 import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
@@ -118,6 +118,6 @@ async function queue(console: ConsolePage, client: Cluster): Promise<void> {
   await console.press('Delete group')
   await console.press(/^Delete$/)
   await console.shows('Deleted group workers.')
-  // A page may poll for its group while that is deleted.
+  // The page may still poll the group while it is being deleted, which causes a 404.
   equal(console.complaints(/404/), [], 'complaints of the page')
 }

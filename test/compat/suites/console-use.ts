@@ -1,4 +1,4 @@
-// What people do with the console: create, write, find, delete; by keys alone; by day and by night; with a token or a login.
+// Tests common console tasks: create, produce, search and delete, keyboard-only use, light and dark themes, and token or password login.
 
 import type { RecordPage, TopicDetail } from '../../../console/api/types.ts'
 import { check, equal } from '../clients/host.ts'
@@ -47,7 +47,7 @@ async function wholeLife(console: ConsolePage): Promise<void> {
   equal((await console.api<TopicDetail>('/topics/life')).configs, { 'retention.ms': '3600000' }, 'the configs')
   await page.getByText('Hex', { exact: true }).click()
   await console.shows(/^000000 {2}7b 22 63 69/)
-  // It goes on live: what others write appears by itself.
+  // The view is live: records from other producers appear automatically.
   await console.press('Resume')
   await console.api('/topics/life/records', 'POST', { key: 'k2', value: 'from elsewhere' })
   await console.shows('from elsewhere')
@@ -87,7 +87,7 @@ async function searches(console: ConsolePage): Promise<void> {
   await expect('by key', from(3, 12, 10))
   await console.go('messages/search?from=oldest&contains=value%2011')
   await expect('by text', [11, ...from(110, 10)])
-  // Several may have been written in the same millisecond.
+  // Several records may have the same timestamp.
   const first = times.indexOf(times[100] ?? 0)
   const at = new Date(times[first] ?? 0).toISOString()
   await console.go(`messages/search?from=time&at=${encodeURIComponent(at)}`)
@@ -127,7 +127,7 @@ async function keys(console: ConsolePage): Promise<void> {
     async () => (await console.rows('Topics')).length,
     async () => 1,
   )
-  // From the search to the topic, by Tab alone.
+  // Move from the search field to the topic with the Tab key only.
   const focused = console.page.locator(':focus')
   for (let i = 0; i < 12 && (await focused.innerText()) !== 'search'; i++) await keyboard.press('Tab')
   const outline = await console.page.evaluate('getComputedStyle(document.activeElement).outlineStyle')

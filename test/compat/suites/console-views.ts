@@ -1,4 +1,4 @@
-// Each view of the console against what the admin API answers.
+// Compares each console view with the responses of the admin API.
 
 import kafkajs from 'kafkajs'
 import { waitFor } from '../../../harness/wait.ts'

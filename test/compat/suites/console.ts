@@ -1,5 +1,5 @@
-// The web console in a real browser: what it shows is what the admin API says, in every view, while nodes are killed too; and the
-// page keeps to its content security policy.
+// Tests the web console in a real browser. Every view must match the admin API, even while nodes are killed, and the page must not
+// violate its content security policy.
 
 import path from 'node:path'
 import { ClusterProcesses } from '../../../src/chaos/processes/nodes.ts'
@@ -20,12 +20,12 @@ import { writeSampleReport } from './console-report.ts'
 
 const PORT_BASE = 23_200
 
-/** One cluster and one page for all of the suite, as a person would have it open. */
+/** The cluster and the open page that all tests of the console suite share. */
 export interface ConsoleBench {
   readonly cluster: ClusterProcesses
   /** Served by node 1. */
   readonly console: ConsolePage
-  /** Another page, on its own. */
+  /** Opens a separate page. */
   readonly open: (httpPort: number, options?: Parameters<typeof ConsolePage.open>[2]) => Promise<ConsolePage>
   readonly directory: string
 }

@@ -9,7 +9,7 @@ import type { Suite } from '../suite.ts'
 const PARTITIONS = 12
 const LIBRARIES: readonly Library[] = ['java', 'librdkafka', 'franz-go', 'platformatic']
 
-/** The tests build on each other. */
+/** The tests depend on each other and must run in order. */
 export const consumerProtocolSuite: Suite = {
   name: 'consumer-protocol',
   needs: ['java', 'python-newest', 'go'],

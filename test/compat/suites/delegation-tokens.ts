@@ -1,4 +1,4 @@
-// Delegation tokens as Kafka's own tool makes, renews, lists and ends them, and what Kafka's tools and `chronik` do with one.
+// Creates, renews, lists and expires delegation tokens with Kafka's own tool, and uses one with Kafka's tools and `chronik`.
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'

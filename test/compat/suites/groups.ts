@@ -1,6 +1,6 @@
-// Consumer groups of every client: a member joins and reads, a second one takes half of the partitions, both commit, the
-// server is killed, and after its restart a new member goes on exactly where they had committed. All clients go through it
-// at the same time, so that the run waits for rebalances once and kills the server once.
+// Tests consumer groups with every client: one member consumes, a second takes over half of the partitions, both commit, and the
+// server is killed. After the restart, a new member must resume exactly at the committed offsets. All clients run concurrently, so
+// that the run waits for rebalances and kills the server only once.
 
 import { waitFor } from '../../../harness/wait.ts'
 import type { ClientName, Context, Suite, Test } from '../suite.ts'
@@ -80,7 +80,7 @@ async function createAll(context: Context, groups: readonly Group[]): Promise<vo
   for (const { topic } of groups) await context.send(topic, partitions, 0, 100)
 }
 
-/** Waits until the condition holds for the members' statuses; fails with the last ones. */
+/** Waits until the members' statuses satisfy the condition. The timeout error shows the last statuses. */
 async function until(
   { client, id }: Group,
   members: readonly string[],
@@ -130,7 +130,7 @@ async function commitBoth(context: Context, group: Group, expected: number): Pro
     const wrong = Object.entries(committed).filter(([, offset]) => offset !== expected)
     if (wrong.length > 0) throw new Error(`committed ${JSON.stringify(committed)}, expected ${expected} everywhere`)
   }
-  // Another client must see it too (and kcat, which commits by itself, may take a moment).
+  // Another client must see the commit too. kcat auto-commits, so it may lag.
   await committedIs(context, group, expected)
 }
 
@@ -149,7 +149,7 @@ async function committedIs(context: Context, group: Group, expected: number): Pr
   )
 }
 
-/** Errors that the protocol tells a client to retry, such as a coordinator that is still loading, count as no answer. */
+/** Returns `none` instead of throwing a retriable error, such as COORDINATOR_LOAD_IN_PROGRESS. */
 async function retriable<T>(promise: Promise<T>, none: T): Promise<T> {
   try {
     return await promise
@@ -164,10 +164,10 @@ async function killAndRestart(context: Context): Promise<void> {
   await context.server.start()
 }
 
-/** The members that were there go on by themselves: they read what is new and can commit it. */
+/** Checks that the existing members recover on their own: they consume new records and can commit. */
 async function goOn(context: Context, group: Group): Promise<void> {
   if (group.client.name === 'kcat') {
-    // kcat ends when it loses its only broker; its second life is the new member's.
+    // kcat exits when it loses its only broker, so start its members again.
     await Promise.all(['a', 'b'].map((member) => group.client.leave(`${group.id}-${member}`)))
     await context.send(group.topic, partitions, 200, 10)
     await group.client.join(`${group.id}-a`, group.topic, group.id)
@@ -178,7 +178,7 @@ async function goOn(context: Context, group: Group): Promise<void> {
   const arrived = (statuses: readonly MemberStatus[]): boolean =>
     lastOffsets(statuses).every((offset) => offset === 209) && statuses.every(({ assigned }) => assigned.length === 2)
   await until(group, ['a', 'b'], 'two partitions each and what is new in all of them', arrived)
-  // A member may learn only now that it must join again, and is told so when it commits.
+  // A member may learn only from its failed commit that it must rejoin.
   let refusal = ''
   await waitFor('a commit of both members', 20_000, async () => {
     try {
@@ -209,7 +209,7 @@ async function resume(context: Context, group: Group): Promise<void> {
   await group.client.leave(`${group.id}-c`)
 }
 
-/** Three languages in one group: the range assignor is common to them, and each decodes what another encoded. */
+/** Mixes three client libraries in one group. All support the range assignor, and each decodes the others' metadata. */
 async function mixed(context: Context): Promise<void> {
   const topic = context.topic('groups-mixed')
   await context.createTopics({ topic, numPartitions: 6 })

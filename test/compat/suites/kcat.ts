@@ -1,4 +1,4 @@
-// kcat: every mode of the tool that people reach for first.
+// Tests the commonly used modes of kcat.
 
 import { type Codec, codecs } from '../client.ts'
 import type { Context, Suite, Test } from '../suite.ts'
@@ -134,7 +134,7 @@ async function allAcks(context: Context): Promise<void> {
   equal(stdout.toString(), '0\n1\nall\n', 'what was read')
 }
 
-/** The consumer asks with a wait of ten seconds; the record must end the wait. */
+/** The consumer fetches with a max wait of ten seconds, and a new record must complete the fetch early. */
 async function longPoll(context: Context): Promise<void> {
   const topic = context.topic('kcat-poll')
   await context.createTopics({ topic, numPartitions: 1 })

@@ -3,7 +3,7 @@
 import { clientNeeds } from '../suite.ts'
 import type { ClientName, Suite } from '../suite.ts'
 
-/** APIs that a scenario needs beyond what every broker offers: DeleteGroups, OffsetDelete. */
+/** The APIs that a scenario needs beyond the basic ones: DeleteGroups (42) and OffsetDelete (47). */
 const apis: Readonly<Record<string, readonly number[]>> = {
   'java admin_delete_groups': [42],
   'java admin_delete_group_offsets': [47],

@@ -1,5 +1,5 @@
-// Real clients get into a node that lets in only who belongs, each in every way that it knows. Who does not belong hears why, or else the
-// log of the node says it.
+// Tests that real clients authenticate with every method that they support. A rejected client must receive the reason, or else the
+// node must log it.
 
 import path from 'node:path'
 import { clientLogins, type LoginClientName, type LoginWay } from '../../../harness/docs/client-logins.ts'
@@ -13,7 +13,7 @@ import type { Context, Suite, Test } from '../suite.ts'
 const PATIENCE_MS = 20_000
 const names = Object.keys(clientLogins) as LoginClientName[]
 
-/** What the tests work with. */
+/** The shared fixture of the authentication tests. */
 export interface LoginBench {
   readonly node: SecuredNode
   readonly clients: ReadonlyMap<LoginClientName, LoginClient>
@@ -24,7 +24,7 @@ export const loginsSuite: Suite = {
   name: 'logins',
   needs: ['kcat', 'confluent', 'kafka-python', 'python-newest', 'java', 'go'],
   async tests(context) {
-    // Its node is made with commands that Kafka does not have.
+    // This suite's node is set up with `chronik` commands that Kafka does not have.
     if (context.server.kind === 'kafka') return []
     const directory = path.join(context.directory, 'logins')
     const node = new SecuredNode(directory, await context.freePorts(SecuredNode.portCount))
@@ -55,7 +55,7 @@ function entering({ node, clients }: LoginBench, name: LoginClientName): Test {
   return { name: `${client}: ${ways.join(', ')}`, run: async () => void (await Promise.all(ways.map(enter))) }
 }
 
-/** These tests begin with a node that has other settings. It knows its users still. */
+/** Restarts the node with different settings before these tests. Its users are kept. */
 function withOtherSettings({ node }: LoginBench, tests: readonly Test[]): Test[] {
   let started: Promise<void> | undefined
   const settings = [

@@ -1,5 +1,5 @@
-// Runs the `chronik` commands of the manual's main pages, in their order, against the secured node that security.md starts. Every
-// command must exit with 0. All that differs from the pages is in `SKIPPED`, `substitutions` and `ADAPTED`.
+// Runs the `chronik` commands of the manual's main pages in order, against the secured node that security.md starts. Every command
+// must exit with 0. All deviations from the pages are in `SKIPPED`, `substitutions` and `ADAPTED`.
 
 import { mkdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
@@ -13,7 +13,7 @@ import { followTutorial } from './tutorial.ts'
 
 const root = path.resolve(import.meta.dirname, '../../..')
 
-/** Each page, with the script that creates what the page takes for granted. The first starts the node, and the last restarts it. */
+/** Each page, with a script that creates its prerequisites. The first page starts the node, and the last restarts it. */
 const PAGES: Readonly<Record<string, string>> = {
   'docs/operations/security.md':
     'mkdir bucket etc && openssl rand -hex 32 > etc/secret && openssl rand -hex 16 > prometheus-password',
@@ -33,7 +33,7 @@ const PAGES: Readonly<Record<string, string>> = {
   'docs/operations/authentication.md': 'rm alice.properties alice.kcat',
 }
 
-/** The start of a command, and why it is not run. */
+/** Command prefixes that are skipped, with the reason. */
 const SKIPPED: Readonly<Record<string, string>> = {
   'chronik chaos leader-kill': 'starts a cluster of its own',
   'chronik dev kill 2': 'needs the cluster of npm start, on fixed ports',
@@ -42,7 +42,7 @@ const SKIPPED: Readonly<Record<string, string>> = {
   'chronik backup --bootstrap node1:9092 --http node1:6092 --store s3://': 'needs an S3 server',
 }
 
-/** The manual's addresses and paths, and ours. */
+/** Replaces the manual's addresses and paths with those of the test. */
 const substitutions = (port: number): readonly [RegExp, string][] => [
   [/(node\d|new1|10\.0\.0\.\d):9092/g, `127.0.0.1:${port}`],
   [/node\d:6092/g, `https://127.0.0.1:${port + 1}`],
@@ -52,13 +52,13 @@ const substitutions = (port: number): readonly [RegExp, string][] => [
   [/\/mnt\/backups/g, '"$PWD/backups"'],
 ]
 
-/** What a reader would add or fill in. In a replacement, `$&` is the match. */
+/** Arguments that a reader would add or fill in. In a replacement, `$&` is the match. */
 const ADAPTED: readonly [RegExp, string][] = [
   [/^chronik secure init$/, '$& --kafka-port $PORT --http-port $((PORT + 1))'],
-  // The files of other clusters are only generated.
+  // These commands only generate files for other clusters, so use a temporary directory.
   [/^chronik secure init --node .*/, '$& --dir "$(mktemp -d -p .)"'],
   [/^chronik start .*/, '$& --set "chronik.object.store=file://$PWD/bucket"'],
-  // The backup would run until it is stopped. A second copy leaves one to delete.
+  // The backup would otherwise run forever. A second copy gives the manual one to delete.
   [/^chronik backup --bootstrap .*/, '$& --once && $& --once --new-base'],
   [
     /--copy \d+-\w+/,
@@ -66,7 +66,7 @@ const ADAPTED: readonly [RegExp, string][] = [
   ],
   [/^chronik restore .* --dry-run$/, 'chronik topic delete orders --yes && $&'],
   [/--at \S+/, '--at now'],
-  // There is no terminal to ask on.
+  // There is no terminal for the confirmation prompt.
   [/^chronik (acl remove|quota remove|user delete) .*/, '$& --yes'],
   [/^chronik user add admin .*/, 'unset CHRONIK_COMMAND_CONFIG; $& --password-file prometheus-password'],
 ]
@@ -104,7 +104,7 @@ function linesOf(page: string): string[] {
   return lines.map((line) => line.replaceAll('./bin/chronik', 'chronik'))
 }
 
-/** Types the commands into a shell. */
+/** Runs the manual's commands in a shell, as a reader would. */
 class Reader {
   readonly #context: Context
   readonly #port: number
@@ -150,7 +150,7 @@ class Reader {
     return ['-e', '-o', 'pipefail', '-c', `${prelude}\n${script}`, 'manual', path.join(root, 'bin')]
   }
 
-  /** Empty if the script succeeds. */
+  /** Runs the script and returns a failure report, or an empty string on success. */
   async #failureOf(script: string): Promise<string> {
     const args = this.#shell('export CHRONIK_COMMAND_CONFIG=secure/admin.properties', script)
     const { code, stdout, stderr } = await run('bash', args, { cwd: this.#cwd, timeoutMs: 120_000 })

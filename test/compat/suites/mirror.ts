@@ -1,5 +1,5 @@
-// MirrorMaker 2 copies a running Kafka to the server, on its defaults: topics with their configs, records, and how far groups are. It logs
-// an error for everything that the server does not take.
+// Tests that MirrorMaker 2 with default settings copies topics, configs, records and group offsets from Kafka to the server.
+// MirrorMaker logs an error for anything that the server rejects.
 
 import { mkdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
@@ -12,7 +12,7 @@ import type { Context, Suite } from '../suite.ts'
 
 const START_MS = 90_000
 const GROUP = 'shop'
-/** What people set in a Kafka, and what Chronik keeps to in its own way. */
+/** Common Kafka topic configs, which Chronik honours in its own way. */
 const CONFIGS = { 'retention.ms': '123456789', 'flush.messages': '10000', 'segment.ms': '3600000' }
 
 export const mirrorSuite: Suite = {
@@ -70,7 +70,7 @@ async function fill(bootstrap: string, topic: string): Promise<void> {
   await admin.disconnect()
 }
 
-/** As consoles copy a topic: with every config that is described, whatever it is and wherever it comes from. */
+/** Copies a topic as admin UIs do: with every config that DescribeConfigs returns, regardless of its source. */
 async function copyTopic(
   from: string,
   to: string,
@@ -86,7 +86,7 @@ async function copyTopic(
   await Promise.all([source.disconnect(), target.disconnect()])
 }
 
-/** Waits until everything has come. */
+/** Waits until the topic's configs, records and group offsets have been mirrored. */
 async function compare(context: Context, topic: string): Promise<void> {
   await context.withAdmin(async (admin) => {
     const described = async (): Promise<Record<string, string>> => {
@@ -109,7 +109,7 @@ async function compare(context: Context, topic: string): Promise<void> {
     })
     await waitFor(`the offsets of ${GROUP}`, START_MS, async () => {
       const [offsets] = await admin.fetchOffsets({ groupId: GROUP, topics: [topic] })
-      // It translates an offset to the next one that it is sure of, which may lie before.
+      // MirrorMaker translates offsets conservatively, so the result may be lower than the original.
       return Number(offsets?.partitions[0]?.offset) > 0
     })
   })

@@ -1,4 +1,4 @@
-// Our client of S3 on a real server.
+// Tests our S3 client against a real S3 server.
 
 import path from 'node:path'
 import { run } from '../../../src/chaos/processes/process.ts'

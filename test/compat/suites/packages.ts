@@ -1,6 +1,6 @@
-// The main job on real data: every stanza of Debian's package index, produced with each client in turn and read back by
-// every other, compared by digests over each partition's keys, values and order. A client sends each fifth of the records
-// with another codec, and each client begins with another one, so that every fifth meets every codec.
+// The main job, on real data: each client produces Debian's package index and every other client reads it back. The results are
+// compared by per-partition digests of keys, values and order. Each fifth of the records uses a different codec, rotated per client,
+// so that every fifth is tested with every codec.
 
 import { isDeepStrictEqual } from 'node:util'
 import { codecs } from '../client.ts'

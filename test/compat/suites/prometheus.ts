@@ -1,5 +1,5 @@
-// A real Prometheus scrapes a cluster of three under load. Every query of the dashboard and of the alerts must be answered, and
-// when nodes are killed the alerts that tell of it must see it.
+// A real Prometheus scrapes a three-node cluster under load. Every dashboard and alert query must return data, and killing nodes must
+// trigger the corresponding alerts.
 
 import kafkajs from 'kafkajs'
 import { mkdirSync, readFileSync } from 'node:fs'
@@ -23,7 +23,7 @@ const ruleFile = path.join(ops, 'prometheus/alerts.yaml')
 const JOB = 'chronik'
 const TOPIC = 'orders'
 const GROUP = 'billing'
-/** Of the nodes 1 to 3 Kafka from 1 on, HTTP from 21 on; Prometheus on the last. */
+/** Port offsets: Kafka listeners from 1, HTTP listeners from 21, and Prometheus on the last port. */
 const PORTS = 30
 const SEND_EVERY_MS = 50
 
@@ -45,7 +45,7 @@ export const prometheusSuite: Suite = {
   },
 }
 
-/** The cluster, its load and who watches it. */
+/** The cluster, its load, and the Prometheus that scrapes it. */
 class Watched {
   readonly cluster: ClusterProcesses
   readonly prometheus: Prometheus
@@ -108,7 +108,7 @@ class Watched {
     await sleep(3_000) // rates need a few scrapes
   }
 
-  /** One client of its own wants more than it may have, so that there is something to see. */
+  /** Makes a dedicated client exceed its quota, so that the throttling metrics have data. */
   async #exceedQuota(): Promise<void> {
     const clientId = 'greedy'
     const bootstrap = this.cluster.bootstrap()
@@ -119,7 +119,7 @@ class Watched {
     const kafka = new Kafka({ clientId, brokers: bootstrap.split(','), logLevel: logLevel.NOTHING })
     const producer = kafka.producer()
     await producer.connect()
-    // Ten seconds' worth passes at once.
+    // The quota allows a burst of ten seconds' worth of bytes.
     await producer.send({ topic: TOPIC, messages: [{ value: 'x'.repeat(15_000) }] })
     await producer.disconnect()
   }
@@ -149,7 +149,7 @@ class Watched {
         onWorked()
       }
     } catch (error) {
-      // `close` stops the nodes under the worker.
+      // Errors are expected once `close` stops the nodes while the worker runs.
       if (!this.#closing) throw error
     } finally {
       worker.abort()
@@ -161,7 +161,7 @@ class Watched {
     await this.#producer.send({ topic: TOPIC, messages: [{ value: 'x'.repeat(500) }] })
   }
 
-  /** The load ends; the nodes stay. */
+  /** Stops the load but leaves the nodes running. */
   async quiet(): Promise<void> {
     this.#closing = true
     await Promise.all([this.#sending, this.#working])
@@ -220,7 +220,7 @@ async function dashboard({ prometheus }: Watched): Promise<void> {
   equal(empty, [], 'queries without an answer')
 }
 
-/** As Grafana does with everything chosen. */
+/** Substitutes the dashboard variables as Grafana does when "All" is selected. */
 function filledIn(expr: string): string {
   const filled = expr
     .replaceAll('$__rate_interval', '10s')
@@ -230,7 +230,7 @@ function filledIn(expr: string): string {
   return filled
 }
 
-/** The watched cluster has no shards and no TLS listener, and no backup or link runs beside it. */
+/** Metrics that are absent, because the test cluster has no shards, TLS listener, backup or link. */
 const NOT_THERE = ['chronik_certificate_left_seconds', 'chronik_backup_behind_seconds', 'chronik_shard_up']
 
 async function quietAlerts({ prometheus }: Watched): Promise<void> {
@@ -259,7 +259,7 @@ async function killed(watched: Watched): Promise<void> {
   await raised(prometheus, ['ChronikQuorumLost', 'ChronikNoController', 'ChronikPartitionsOffline'])
 }
 
-/** Waits until the expressions of these alerts are true, and looks at what they would tell people. */
+/** Waits until these alerts are active, and checks their annotations. */
 async function raised(prometheus: Prometheus, names: readonly string[]): Promise<void> {
   await waitFor(names.join(', '), 15_000, async () => {
     const rules = await prometheus.alertRules()

@@ -1,5 +1,4 @@
-// The lines that `chronik start` prints for people to paste, run as they are: each must end well, and the record that it
-// promises must be in the topic.
+// Runs the snippets that `chronik start` prints, unchanged. Each must succeed and write its record to the topic.
 
 import path from 'node:path'
 import { kafkaClassPath } from '../../../harness/install/provide.ts'
@@ -22,7 +21,7 @@ export const quickstartSuite: Suite = {
 }
 
 async function paste(context: Context, lines: Quickstart): Promise<void> {
-  // The system's Python has Debian's client; this run's own Node comes first.
+  // The system Python has Debian's Kafka client. This run's Node goes first in the PATH.
   const env = { PATH: `${path.dirname(process.execPath)}:/usr/bin:/bin` }
   if (lines.reader === 'sh') {
     await runOk('sh', ['-e', '-c', lines.text], { env, cwd: repository })

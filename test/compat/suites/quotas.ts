@@ -1,4 +1,4 @@
-// Quotas as Kafka's own tool sets, lists and removes them, and its producer held to one.
+// Sets, lists and removes quotas with Kafka's own tool, and checks that its producer is throttled.
 
 import path from 'node:path'
 import { serverOf } from '../../../harness/kafka/kafka-server.ts'
@@ -7,7 +7,7 @@ import { check, equal } from '../clients/host.ts'
 import { askAboutQuotas } from '../clients/quota-requests.ts'
 import type { Context, Suite } from '../suite.ts'
 
-/** A second's worth at once, so that a short run shows the rate. */
+/** Limits the burst to one second's worth, so that a short run shows the rate. */
 const SETTINGS = ['quota.window.num=2']
 const RATE = 200_000
 
@@ -92,6 +92,6 @@ async function heldProducer(context: Context, bootstrap: string): Promise<void> 
   const set = await tool(context, 'org.apache.kafka.tools.ConfigCommand', `${at} --alter ${quota}`)
   equal(set.status, 0, set.out)
   const held = await seconds()
-  // 1.5 MB at 200 kB/s, of which one or two seconds' worth go at once.
+  // 1.5 MB at 200 kB/s, less an initial burst of one or two seconds' worth.
   check(held > 5 && held < 9, `${free} s without a quota, ${held} s with one`)
 }

@@ -1,4 +1,4 @@
-// Kafka's tools for reassignments and the metadata quorum against a cluster of four, and old clients that read what was moved.
+// Runs Kafka's reassignment and metadata quorum tools against four nodes, and reads the moved partitions with old clients.
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -69,7 +69,7 @@ class Tools {
     return this.#file
   }
 
-  /** The arguments that name a plan for partition 0. */
+  /** Writes a reassignment plan for partition 0, and returns the tool arguments that refer to it. */
   plan(topic: string, replicas: readonly number[]): string[] {
     const partitions = [{ topic, partition: 0, replicas }]
     return ['--reassignment-json-file', this.file({ version: 1, partitions })]
@@ -83,7 +83,7 @@ class Tools {
     await this.kcat.kcat(['-P', '-t', topic, '-p', '0'], { input: `${values.join('\n')}\n` })
   }
 
-  /** Returns what `--verify` printed in the end. */
+  /** Runs `--verify` until the reassignment completes, and returns its final output. */
   async verified(plan: readonly string[]): Promise<string> {
     const said = await waitFor('the reassignment', 30_000, async () => {
       const out = await this.run('reassign', '--verify', ...plan)

@@ -1,4 +1,4 @@
-// The schema registry with programs that were written for Confluent's.
+// Tests the schema registry with programs that were written for Confluent Schema Registry.
 
 import path from 'node:path'
 import { runOk } from '../../../src/chaos/processes/process.ts'
@@ -17,7 +17,7 @@ export const registrySuite: Suite = {
     const url = `http://127.0.0.1:${context.server.port + 1}/schema-registry`
     return [
       ...serializerTests(context, url),
-      // Last, because they change the global compatibility level.
+      // These tests run last, because they change the global compatibility level.
       {
         name: 'the integration tests of confluent-kafka-python',
         timeoutMs: 900_000,

@@ -19,7 +19,7 @@ const DEAD_LETTERS = 'dlq.work'
 const CONSUMER_KILL_MS = 5_000
 const NODE_KILL_MS = 30_000
 
-/** The tests build on each other. */
+/** The tests depend on each other and must run in order. */
 export const shareConsumersSuite: Suite = {
   name: 'share-consumers',
   needs: ['java', 'python-newest', 'go'],
@@ -94,7 +94,7 @@ async function judge(trial: Trial): Promise<void> {
   )
 }
 
-/** The keys of the records that have a dead letter. */
+/** Returns the `recordKey` of each record that was dead-lettered. */
 async function readDeadLetters(trial: Trial): Promise<Set<string>> {
   const partition = { topic: DEAD_LETTERS, partition: 0 }
   const consumer = new Consumer(trial.cluster)

@@ -20,7 +20,7 @@ export const shareToolsSuite: Suite = {
   ],
 }
 
-/** Returns all that the tool printed, because some report errors with status 0. */
+/** Returns both stdout and stderr, because some tools report errors with exit status 0. */
 async function tool(context: Context, name: keyof typeof mains, ...args: string[]): Promise<string> {
   const { out, err } = await context.java.tool(
     mains[name],

@@ -16,7 +16,7 @@ const NEEDS: Readonly<Record<ServerKind, SuiteNeed>> = {
   rclone: 'rclone',
 }
 
-/** The tests of a suite build on each other. */
+/** One suite per S3 server. A suite's tests depend on each other and must run in order. */
 export const storeSuites: readonly Suite[] = SERVER_KINDS.map((kind) => ({
   name: `store-${kind.toLowerCase()}`,
   needs: [NEEDS[kind], 'kcat'],

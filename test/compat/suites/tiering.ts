@@ -1,4 +1,4 @@
-// A topic with `remote.storage.enable`, as Kafka's clients and tools see it: its old records come from a real S3 server.
+// Tests tiered storage (`remote.storage.enable`) with Kafka's clients and tools, against a real S3 server.
 
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -69,14 +69,14 @@ async function consoleConsumer(tiered: TieredTopic): Promise<void> {
   }
 }
 
-/** `time`: in milliseconds, or one of Kafka's names or numbers for special ones. */
+/** `time` is a timestamp in milliseconds, or the name or number of one of Kafka's special timestamps. */
 async function offsetAt(tiered: TieredTopic, partition: number, time: string): Promise<number> {
   const at = ['--topic-partitions', `${tiered.topic}:${partition}`, '--time', time]
   const out = await tiered.tool('GetOffsetShell', at)
   return Number(/:(\d+)$/.exec(out.trim())?.[1])
 }
 
-/** `earliest-local` and `latest-tiered`, by the numbers that they have on the wire. */
+/** Checks the `earliest-local` (-4) and `latest-tiered` (-5) offsets. */
 async function ends(tiered: TieredTopic): Promise<void> {
   for (const [partition, { count }] of tiered.expected.entries()) {
     equal(await offsetAt(tiered, partition, 'earliest'), 0, 'earliest')
@@ -104,7 +104,7 @@ async function byTime(tiered: TieredTopic): Promise<void> {
 async function dump(context: Context, tiered: TieredTopic): Promise<void> {
   const directory = path.join(context.directory, 'dumped')
   for (const file of tiered.filesOf('.log')) {
-    // The tool takes the first offset from the name, and looks for the indexes beside it.
+    // The tool takes the base offset from the file name, and expects the indexes in the same directory.
     const partition = path.basename(path.dirname(file))
     const stem = path.join(directory, partition, path.basename(file).split('-')[0] ?? '')
     mkdirSync(path.dirname(stem), { recursive: true })
@@ -123,7 +123,7 @@ async function dump(context: Context, tiered: TieredTopic): Promise<void> {
   }
 }
 
-/** As docs/internals/bucket.md describes them: a line that names the parts with their lengths, then the parts. */
+/** Splits an extras object (docs/internals/bucket.md): a header line with the parts' names and lengths, then the parts. */
 function partsOf(extras: Buffer): readonly { readonly name: string; readonly content: Buffer }[] {
   let at = extras.indexOf('\n') + 1
   const { parts } = JSON.parse(extras.toString('utf8', 0, at)) as {
@@ -135,7 +135,7 @@ function partsOf(extras: Buffer): readonly { readonly name: string; readonly con
   })
 }
 
-/** What only the bucket has is any replica's to serve. */
+/** Checks that any replica can serve records that exist only in tiered storage. */
 async function withoutNode(tiered: TieredTopic): Promise<void> {
   const [node = NaN] = tiered.cluster.ids
   await tiered.cluster.kill(node)
@@ -149,7 +149,7 @@ async function withoutNode(tiered: TieredTopic): Promise<void> {
 async function bucketAway(tiered: TieredTopic): Promise<void> {
   const { cluster, objects } = tiered
   await objects.stop()
-  // What they have read before is forgotten with that.
+  // Restart the nodes to clear their caches.
   await Promise.all(cluster.ids.map((node) => cluster.kill(node)))
   await Promise.all(cluster.ids.map((node) => cluster.start(node)))
   let isDone = false

@@ -63,14 +63,14 @@ async function tool(
   return result
 }
 
-/** The verifiable tools end in System.exit and print their summary in a hook of the JVM: they get one of their own. */
+/** Runs a tool in its own JVM. The verifiable tools need that, because they call System.exit and print from a shutdown hook. */
 async function ownJvm(name: keyof typeof mains, args: readonly string[]): Promise<string> {
   const quiet = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dorg.apache.logging.log4j.level=OFF']
   const done = await runOk('java', [...quiet, '-cp', kafkaClassPath, mains[name], ...args])
   return done.stdout.toString()
 }
 
-/** `--bootstrap-server host:port`, which nearly all of them take. */
+/** Returns `--bootstrap-server host:port`, which nearly all tools accept. */
 function at(context: Context): string[] {
   return ['--bootstrap-server', context.server.bootstrap]
 }
@@ -211,7 +211,7 @@ async function deleteRecords(context: Context): Promise<void> {
   check(out.includes(`partition: ${topic}-0\tlow_watermark: 6`), out)
 }
 
-/** The console producer is idempotent unless told otherwise. */
+/** The console producer is idempotent by default. */
 async function producers(context: Context): Promise<void> {
   const topic = context.topic('tools-producers')
   await context.createTopics({ topic, numPartitions: 1 })
@@ -221,7 +221,7 @@ async function producers(context: Context): Promise<void> {
     'describe-producers',
     ...['--topic', topic, '--partition', '0'],
   ])
-  // Producer id and epoch, no coordinator, the second record's sequence, a time, no transaction.
+  // Columns: producer id, epoch, coordinator epoch (none), last sequence, last timestamp, open transaction (none).
   check(/^\d+\s+0\s+-1\s+1\s+\d{13}\s+None\s*$/m.test(out), out)
 }
 
@@ -244,7 +244,7 @@ async function features(context: Context): Promise<void> {
   check(refused.status !== 0 && `${refused.out}${refused.err}`.includes('supports levels'), refused.out)
 }
 
-/** Several segments, written by small and by large batches, then Kafka's own eyes on every file. */
+/** Writes several segments with small and large batches, then checks every file with DumpLogSegments. */
 async function dump(context: Context): Promise<void> {
   const topic = context.topic('tools-dump')
   const configEntries = [{ name: 'segment.bytes', value: '1048576' }]
@@ -252,7 +252,7 @@ async function dump(context: Context): Promise<void> {
   await context.send(topic, 1, 0, 50)
   const load = ['--num-records', '6000', '--record-size', '1000', '--throughput', '-1', ...at(context)]
   await tool(context, 'performance', ['--topic', topic, ...load])
-  // While a server runs, the last segment's files may be ahead of or behind its log; after a stop in good order they agree.
+  // Stop the server first, because the active segment's files are only guaranteed to match the log after a clean shutdown.
   await context.server.stop()
   try {
     await dumpFiles(context, topic)

@@ -1,5 +1,5 @@
-// Read-process-write pipelines of unmodified clients, on three nodes, under SIGKILL of nodes and clients. The suites of the single
-// clients test commit, abort and fencing, and the suite `ecosystem` has the frameworks.
+// Runs read-process-write pipelines of unmodified clients on three nodes, while nodes and clients are killed. The per-client suites
+// cover commit, abort and fencing, and the suite `ecosystem` covers the frameworks.
 
 import path from 'node:path'
 import { goProgram } from '../../../harness/install/compile.ts'

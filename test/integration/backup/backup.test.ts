@@ -1,4 +1,4 @@
-// Backups of a whole cluster in the simulated world: nothing that was acknowledged is missing, whatever happens meanwhile.
+// Tests backups of a simulated cluster: no acknowledged record is missing, whatever happens meanwhile.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -21,8 +21,8 @@ import { TieredWorld } from '../../../src/server/testing/tiered-cluster.ts'
 
 const SEEDS = Number(process.env['BACKUP_SEEDS'] ?? 1)
 
-test('one run copies what was there when it began, the next one what came since', async () => {
-  // Without a slot for a fetch session it asks for all partitions each time.
+test('one run copies what existed when it began, and the next run copies what was added since', async () => {
+  // Without a fetch session slot, the backup requests all partitions in every fetch.
   const config = { 'max.incremental.fetch.session.cache.slots': '0' }
   const cluster = await SimCluster.start({ config })
   await cluster.create('orders', { partitions: 3, replicas: 3 })
@@ -54,7 +54,7 @@ test('a partition whose log start moves faster than a fetch waits does not hold 
   assert.ok((await cluster.settle(world.open())) !== undefined)
 })
 
-test('what was deleted while no backup ran is said, and what users log in by is sealed', async () => {
+test('records deleted while no backup ran are reported, and user credentials are sealed', async () => {
   const cluster = await SimCluster.start({ nodes: 1 })
   await cluster.create('orders')
   const world = await BackedUp.of(cluster)
@@ -80,12 +80,12 @@ test('what was deleted while no backup ran is said, and what users log in by is 
   const [partition] = (await cluster.settle(opened!.pieces(new Set([last.topicId])))).values()
   assert.deepEqual([partition?.logStart, partition?.next], [last.offset, last.offset + 2])
 
-  // Passwords that nobody keeps up to date would come back with it, and users who are gone.
+  // A run without secrets drops the stored ones. A restore would otherwise bring back stale passwords and deleted users.
   await cluster.settle(world.backup().once(), 60_000)
   assert.deepEqual([opened!.hasSecrets, (await cluster.settle(world.open()))?.hasSecrets], [true, false])
 })
 
-test('a second process on the same backup ends, and the first one goes on', async () => {
+test('a second process on the same backup exits, and the first continues', async () => {
   const cluster = await SimCluster.start({ nodes: 1 })
   await cluster.create('orders')
   const world = await BackedUp.of(cluster)
@@ -134,7 +134,7 @@ test('a cluster that was rebuilt empty can not start a new base under the same n
   assert.deepEqual([...store.objects.keys()], names)
 })
 
-test('a topic that it may not read fails a single run, after the other topics were copied', async () => {
+test('a topic that the backup may not read fails a single run, after the other topics are copied', async () => {
   const cluster = await SimCluster.start({
     nodes: 1,
     config: {
@@ -155,7 +155,7 @@ test('a topic that it may not read fails a single run, after the other topics we
     resourceName: 'hidden',
     patternType: PatternType.literal,
   })
-  // It sees the topic, and then not even that.
+  // First the backup may describe the topic, and then not even that.
   for (const rule of [ruleOf(describe, Permission.allow), ruleOf(describe, Permission.deny)]) {
     const rules = [rule, ruleOf(read, Permission.deny)]
     await cluster.settle(addAcls(world.client(), rules))
@@ -175,7 +175,7 @@ test('a topic that it may not read fails a single run, after the other topics we
   await cluster.settle(running)
 })
 
-test('so does a cluster that may not show it all groups', async () => {
+test('a single run also fails if the backup may not list all groups', async () => {
   const config = {
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'allow.everyone.if.no.acl.found': 'true',
@@ -198,7 +198,7 @@ test('so does a cluster that may not show it all groups', async () => {
   assert.match(await cluster.settle(refused, 60_000), /some groups may be hidden/)
 })
 
-test('a new base takes over once it is complete, while the old one is kept up to date, which then goes', async () => {
+test('a new base takes over once complete; the old one is kept current until then, and is then deleted', async () => {
   const cluster = await SimCluster.start({ nodes: 1 })
   await cluster.create('orders')
   const world = await BackedUp.of(cluster)
@@ -224,7 +224,7 @@ test('a new base takes over once it is complete, while the old one is kept up to
   assert.deepEqual(await cluster.settle(world.missing(opened!)), [])
 })
 
-/** What happens while the backup goes on; each leaves the cluster with a majority. */
+/** Faults that happen during the backup. Each leaves the cluster with a majority. */
 const EVENTS: Readonly<Record<string, (world: BackedUp) => Promise<void>>> = {
   'a node dies and comes back': async ({ cluster }) => {
     const id = cluster.up[cluster.simulation.chance.below(3)]!
@@ -246,7 +246,7 @@ const EVENTS: Readonly<Record<string, (world: BackedUp) => Promise<void>>> = {
   'time passes': ({ cluster }) => cluster.pass(5_000),
 }
 
-test('nothing is missing after nodes died, leaders moved, topics came and went, the store was away, and the backup restarted', async () => {
+test('nothing is missing after node deaths, leader moves, topic churn, a store outage and a backup restart', async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const cluster = await SimCluster.start({ seed })
     const { chance } = cluster.simulation
@@ -271,7 +271,7 @@ test('nothing is missing after nodes died, leaders moved, topics came and went, 
         await cluster.settle(running, 60_000)
         backup = world.backup()
         running = backup.continuously()
-        // A store that can't be used from the start is for a person to mend.
+        // A store that is unusable from the start needs an operator.
         await cluster.pass(100)
       }
       const names = Object.keys(EVENTS)
@@ -287,7 +287,7 @@ test('nothing is missing after nodes died, leaders moved, topics came and went, 
     const opened = await cluster.settle(world.open())
     assert.ok(opened !== undefined)
     assert.deepEqual(await cluster.settle(world.missing(opened)), [], `seed ${seed}`)
-    // As of any time before, it has what it says.
+    // The backup is also complete as of any earlier point in time.
     for (let i = 0; i < 5; i++) {
       const then = await cluster.settle(world.open(settledMs - chance.below(60_000)))
       if (then === undefined) continue
@@ -361,7 +361,7 @@ test('single runs begin a new base when it is due, and forget a topic that the c
   const second = await basesAfterRun(1)
   assert.ok(second.length === 1 && second[0] !== first[0])
 
-  // The restart forgets the deletion, so the topic is as absent as after a rollback.
+  // The restart forgets the deletion, so the topic is missing without explanation, as after a rollback.
   await world.deleteTopic('unexplained')
   await cluster.stop(1)
   await cluster.boot(1)

@@ -1,4 +1,4 @@
-// What a restore can't restore stops nothing else, is named, is foreseen by a dry run where possible, and is finished by another run.
+// Tests that a restore failure affects nothing else, is reported, is predicted by a dry run where possible, and is fixed by another run.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

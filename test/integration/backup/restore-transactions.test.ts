@@ -38,7 +38,7 @@ async function clusterAt(level: number): Promise<SimCluster> {
   return cluster
 }
 
-test('a restore keeps what was decided, aborts and lists what was open, and needs the level', async () => {
+test('a restore keeps decided transactions, aborts and lists open ones, and needs the feature level', async () => {
   const old = await SimCluster.start(ALONE)
   for (const topic of ['out', 'plain']) await old.create(topic)
   const world = await BackedUp.of(old)

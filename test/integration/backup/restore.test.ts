@@ -1,4 +1,4 @@
-// Restores of a whole cluster in the simulated world: another cluster has everything that was acknowledged, at the same offsets.
+// Tests restores of a simulated cluster: the new cluster has every acknowledged record at the same offset.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -28,7 +28,7 @@ import { BackedUp } from '../../../src/server/testing/backed-up.ts'
 import { copyOf, readLog, restoreOf } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
-test('another cluster has every batch at its offset, and then takes further ones', async () => {
+test('the restored cluster has every batch at its offset, and then accepts new ones', async () => {
   const old = await SimCluster.start()
   await old.create('orders', { partitions: 3, replicas: 3, configs: { 'retention.ms': '-1' } })
   await old.create('empty', { partitions: 2, replicas: 3 })
@@ -63,7 +63,7 @@ test('another cluster has every batch at its offset, and then takes further ones
 
 const namesOf = (topics: readonly { readonly name: string }[]): string[] => topics.map(({ name }) => name)
 
-/** Compaction has done its work after some seconds. */
+/** With these configs, compaction finishes within a few seconds. */
 const COMPACTED = {
   'cleanup.policy': 'compact',
   'segment.bytes': '4096',
@@ -101,7 +101,7 @@ async function produceAll(world: BackedUp, topic: string, count: number): Promis
   client.close()
 }
 
-/** The batch of an idempotent producer, sent to who leads; returns what it is told. */
+/** Sends an idempotent producer's batch to the leader, and returns the response. */
 async function sendBatch(
   cluster: SimCluster,
   topic: string,
@@ -137,7 +137,7 @@ const EVENTS: Readonly<Record<string, (cluster: SimCluster) => Promise<void>>> =
   'nothing happens': () => Promise.resolve(),
 }
 
-test('an interrupted restore resumes whatever nodes do, and no later batch is taken for a duplicate of a restored one', async () => {
+test('an interrupted restore resumes despite node faults, and no later batch is mistaken for a restored duplicate', async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const old = await SimCluster.start({ seed, config: { 'log.cleaner.backoff.ms': '500' } })
     await old.create('orders', { partitions: 2, replicas: 3, configs: { 'segment.bytes': '8192' } })
@@ -209,7 +209,7 @@ test('a cluster that replaces another one assigns other producer ids', async () 
   assert.ok(Math.abs(ids[0]! - ids[1]!) > 1e6, ids.join())
 })
 
-/** Answers nothing while it is shut. */
+/** A store that blocks while its gate is shut. */
 class GatedStore extends MemoryStore {
   #gate: PromiseWithResolvers<void> | undefined
 
@@ -227,7 +227,7 @@ class GatedStore extends MemoryStore {
   }
 }
 
-test('members that are there early go on where their group was, and producers wait until all is there', async () => {
+test("early group members resume at the group's offsets, and producers wait until the restore is complete", async () => {
   const old = await SimCluster.start({ nodes: 1 })
   await old.create('orders')
   const world = await BackedUp.of(old)
@@ -281,7 +281,7 @@ test('members that are there early go on where their group was, and producers wa
   await cluster.settle(consumer.close())
 })
 
-test('one topic comes back as it was at a time, and the rest of the cluster with what belongs to it', async () => {
+test('one topic is restored to a point in time, and the rest of the cluster with its related metadata', async () => {
   const old = await SimCluster.start({ nodes: 1, config: CONTROLLED })
   await old.create('orders')
   await old.create('other')

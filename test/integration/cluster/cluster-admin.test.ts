@@ -1,4 +1,4 @@
-// What operators see of a real node over HTTP, and that what one node can't do is refused with the reason.
+// Tests a real node's cluster status over HTTP, and that operations that a single node cannot perform are rejected with a reason.
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
@@ -16,7 +16,7 @@ before(async () => {
   const cluster = new Cluster(nodeEnv(), {
     bootstrap: [{ host: listener.advertisedHost, port: listener.advertisedPort }],
   })
-  // Configs as a cluster of three has them.
+  // The configs of a three-node cluster.
   const configs = { 'min.insync.replicas': '2' }
   await createTopic(cluster, { name: 'orders', partitions: 2, configs })
   cluster.close()
@@ -31,7 +31,7 @@ async function post(path: string, body: unknown): Promise<[status: number, text:
   return [answer.status, await answer.text()]
 }
 
-test('the node, its topics and partitions', async () => {
+test('the status shows the node, its topics and its partitions', async () => {
   const status = (await (await fetch(url('?partitions=true'))).json()) as Record<string, unknown> & {
     readonly nodes: readonly { readonly bootId: string; readonly version: string }[]
   }
@@ -63,7 +63,7 @@ test('the node, its topics and partitions', async () => {
   })
 })
 
-test('what can’t be done is refused with the reason', async () => {
+test('impossible operations are rejected with the reason', async () => {
   const transfer = (topic: string, partition: number, to?: number) =>
     post('/transfer-leader', { topic, partition, ...(to === undefined ? {} : { to }) })
   const refused = async (answer: Promise<[number, string]>, status: number, message: RegExp) => {

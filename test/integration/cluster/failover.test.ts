@@ -1,4 +1,4 @@
-// What survives a change of leader besides the records: the sequences of producers, committed offsets.
+// Tests that producer sequences and committed offsets survive a leader change.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -14,7 +14,7 @@ import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 const ALL = [[1, 2, 3]]
 const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0 }
 
-test('a retry is known for one after its records were deleted and its leader is gone, on nodes that restarted too', async () => {
+test('a retry is deduplicated after its records were deleted and its leader died, also on restarted nodes', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: ALL })
   const first = await cluster.connect(1)
@@ -28,7 +28,7 @@ test('a retry is known for one after its records were deleted and its leader is 
     }),
   )
   assert.deepEqual([topics[0]?.partitions[0]?.errorCode, topics[0]?.partitions[0]?.lowWatermark], [0, 2])
-  // The followers hear of it, and lose all that they did not make durable.
+  // The followers learn of the deletion, and then lose everything that is not durable.
   await cluster.pass(1_000)
   for (const id of [2, 3]) {
     cluster.kill(id)
@@ -46,7 +46,7 @@ test('a retry is known for one after its records were deleted and its leader is 
   assert.deepEqual([next.errorCode, next.baseOffset], [0, 2])
 })
 
-test('committed offsets follow their coordinator, and go with their topic', async () => {
+test('committed offsets follow their coordinator, and are deleted with their topic', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('kept', { replicas: 3 })
   await cluster.create('gone', { replicas: 3 })
@@ -92,7 +92,7 @@ test('committed offsets follow their coordinator, and go with their topic', asyn
   )
   const now = await coordinatorOf(survivor)
   assert.notEqual(now, old)
-  // Whoever coordinates has heard of the deletion.
+  // Let the coordinator learn of the deletion.
   await cluster.pass(100)
   const reader = await cluster.connect(now)
   const fetched = await cluster.settle(
@@ -109,7 +109,7 @@ test('committed offsets follow their coordinator, and go with their topic', asyn
   )
 })
 
-test('a node whose power failed while others connected to it is reached soon when it is back', async () => {
+test('a node that lost power while peers were connecting to it is reached soon after it returns', async () => {
   // Seeds in which the first packet of a connection is lost with the machine.
   for (const [seed, afterMs] of [
     [1, 5.5],

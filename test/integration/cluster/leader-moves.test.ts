@@ -1,5 +1,5 @@
-// Leaderships that move on purpose, in a simulated cluster: by hand, back to where they belong, away from a node that drains,
-// stops, or whose disk stalls.
+// Tests deliberate leadership transfers in a simulated cluster: manual, back to the preferred leader, and away from a node that is
+// drained, stopping or has a stalled disk.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -10,7 +10,7 @@ import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const ALL = [[1, 2, 3]]
 
-test('a leadership is handed over by hand, asked of any node, and comes back by itself', async () => {
+test('a manual leadership transfer works through any node, and the leadership returns automatically', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: ALL })
   assert.equal(cluster.leaderOf('t'), 1)
@@ -25,7 +25,7 @@ test('a leadership is handed over by hand, asked of any node, and comes back by 
   assert.equal(cluster.partition(1, 't').leaderEpoch, epoch + 2)
 })
 
-test('while a leadership moves, produces are taken or refused, and none ends as unknown', async () => {
+test('during a leadership transfer, produce requests succeed or fail, and none has an unknown outcome', async () => {
   const cluster = await SimCluster.start({ config: { 'auto.leader.rebalance.enable': 'false' } })
   await cluster.create('t', { assignments: ALL })
   await cluster.pass(300)
@@ -55,7 +55,7 @@ test('while a leadership moves, produces are taken or refused, and none ends as 
   assert.deepEqual([...seen.keys()].toSorted(), ['NONE', 'NOT_LEADER_OR_FOLLOWER'])
 })
 
-test('who is down takes nothing over', async () => {
+test('a node that is down gets no leadership', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: ALL })
   cluster.kill(2)
@@ -65,7 +65,7 @@ test('who is down takes nothing over', async () => {
   assert.equal(cluster.leaderOf('t'), 1)
 })
 
-test('without a majority nothing can be drained, and that is said to be certain', async () => {
+test('without a majority, a drain fails with a definite error', async () => {
   const cluster = await SimCluster.start()
   cluster.kill(2)
   cluster.kill(3)
@@ -75,7 +75,7 @@ test('without a majority nothing can be drained, and that is said to be certain'
   assert.match(drained.error.message, /a majority of the nodes is down/)
 })
 
-test('a node that is drained leads nothing, over a restart too, until it is told otherwise', async () => {
+test('a drained node leads nothing, also after a restart, until the drain is undone', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { partitions: 6 })
   const led = (id: number): number =>
@@ -102,10 +102,10 @@ test('a node that is drained leads nothing, over a restart too, until it is told
   await cluster.until('leaderships return', () => led(1) === 2, 11_000)
 })
 
-test('a clean stop hands over first: no moment without a leader that lasts', async () => {
+test('a clean stop transfers leaderships first, so no partition stays leaderless', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { partitions: 3 })
-  // Nobody can take over before its replica has answered the leader.
+  // A replica cannot take over until it has responded to the leader.
   await cluster.pass(100)
   const stopping = cluster.node(1).stop()
   const leaders = (): (number | null)[] =>
@@ -113,7 +113,7 @@ test('a clean stop hands over first: no moment without a leader that lasts', asy
       .node(2)
       .admin.partitionsOf('t')
       .map(({ leader }) => leader)
-  // Gone, it would lead nothing either.
+  // Check while the node still runs, because a stopped node would lead nothing either.
   const given = await cluster.until('it leads nothing', () => !leaders().includes(1))
   const { nodes } = cluster.node(2).admin.view()
   assert.ok(nodes.every(({ up }) => up))
@@ -133,13 +133,13 @@ test('a node whose disk stalls gives its leaderships to others, and takes them b
   await cluster.until('it is taken back', () => cluster.leaderOf('t') === 1, 20_000)
 })
 
-test('a node whose disk is full gives its leaderships to others that have room, and gets none before it has', async () => {
+test('a node with a full disk transfers its leaderships to nodes with space, and gets none until it has space', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: ALL })
   const { files } = cluster.host(1)
   files.capacityBytes = files.usedBytes
   const client = await cluster.connect(1)
-  // Until the journal, which is there already, is full too.
+  // Write until the preallocated journal is full too.
   const large = batchOf(['x'.repeat(100_000)])
   await cluster.until('it is full', () => cluster.host(1).files.usedBytes >= files.capacityBytes)
   const fill = async (): Promise<void> => {
@@ -153,7 +153,7 @@ test('a node whose disk is full gives its leaderships to others that have room, 
   await cluster.until('it is taken back', () => cluster.leaderOf('t') === 1, 20_000)
 })
 
-test('nodes know of each other where they are reached', async () => {
+test("nodes know each other's addresses", async () => {
   const cluster = await SimCluster.start()
   const { nodes } = cluster.node(2).admin.view()
   const boots = new Set(nodes.map(({ bootId }) => bootId))

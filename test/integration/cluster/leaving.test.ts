@@ -1,4 +1,4 @@
-// A node that is told to stop and leaves only when the others can do without it (`chronik.stop.wait.ms`).
+// Tests controlled shutdown, in which a node stops only when the cluster no longer needs it (`chronik.stop.wait.ms`).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,11 +8,11 @@ import { SimCluster, type SimClusterOptions } from '../../../src/server/testing/
 
 const WAIT_MS = 60_000
 
-/** A cluster whose nodes are told to stop. */
+/** A cluster whose nodes are asked to shut down. */
 class Stopped {
   readonly cluster: SimCluster
   readonly #lines: readonly string[]
-  /** In this order they have gone. */
+  /** The nodes that have stopped, in order. */
   readonly gone: number[] = []
 
   private constructor(cluster: SimCluster, lines: readonly string[]) {
@@ -29,7 +29,7 @@ class Stopped {
     return new Stopped(cluster, lines)
   }
 
-  /** As `chronik start` does on a signal. */
+  /** Starts a controlled shutdown, as `chronik start` does on a signal. */
   tell(...ids: readonly number[]): void {
     for (const id of ids) void this.#stop(id)
   }
@@ -42,7 +42,7 @@ class Stopped {
     this.gone.push(id)
   }
 
-  /** How long that took, in ms. */
+  /** Waits until the nodes have stopped. Returns the elapsed time in ms. */
   until(...ids: readonly number[]): Promise<number> {
     const all = () => ids.every((id) => this.gone.includes(id))
     return this.cluster.until(`${ids.join()} have gone`, all, 2 * WAIT_MS)
@@ -53,7 +53,7 @@ class Stopped {
     this.gone.splice(this.gone.indexOf(id), 1)
   }
 
-  /** What the node said last that it waits for. */
+  /** What the node last reported that it is waiting for. */
   waitsFor(id: number): string | undefined {
     const line = this.#lines.findLast((text) => text.includes(`node-${id} WARN  controlled shutdown`))
     return line?.match(/waitsFor="(.*?)"/)?.[1]
@@ -62,7 +62,7 @@ class Stopped {
 
 const ALL = [[1, 2, 3]]
 
-test('of three whole nodes one goes at once, one after the other; no produce fails, none waits long', async () => {
+test('each of three healthy nodes in turn stops immediately; no produce fails or waits long', async () => {
   const stopped = await Stopped.start()
   const { cluster } = stopped
   await cluster.create('t', { partitions: 3 })
@@ -100,7 +100,7 @@ test('of three whole nodes one goes at once, one after the other; no produce fai
   assert.ok(longestMs < 1_000, `one took ${longestMs} ms`)
 })
 
-test('where another is down it stays and serves, until that is back and in sync', async () => {
+test('while another node is down, a node keeps serving until that one is back and in sync', async () => {
   const stopped = await Stopped.start()
   const { cluster } = stopped
   await cluster.create('t', { assignments: ALL })
@@ -114,7 +114,7 @@ test('where another is down it stays and serves, until that is back and in sync'
   assert.equal(stopped.waitsFor(told), 'node 1 is down')
   const client = await cluster.connect(leader)
   for (let i = 0; i < 20; i++) await cluster.write(client, 't', ['x'.repeat(50_000)])
-  // The leader notices later than the others that it is back, and so what it lacks.
+  // The leader notices later than the others that the node is back, and so that it lags.
   const { network } = cluster.simulation
   const slow = { latencyMs: 100, bytesPerMs: 400 }
   network.setLink(`node-${leader}`, 'node-1', slow)
@@ -125,7 +125,7 @@ test('where another is down it stays and serves, until that is back and in sync'
   assert.equal(stopped.waitsFor(told), 'node 1 is not in the ISR of t-0')
 })
 
-test('it stays no longer than it may', async () => {
+test('a node waits no longer than chronik.stop.wait.ms', async () => {
   const stopped = await Stopped.start()
   const { cluster } = stopped
   await cluster.create('t', { assignments: ALL })
@@ -135,7 +135,7 @@ test('it stays no longer than it may', async () => {
   assert.ok(ms >= WAIT_MS && ms < WAIT_MS + 1_800, `${ms} ms`)
 })
 
-test('two that are told at the same moment go one after the other, the lower id first', async () => {
+test('two nodes that are signalled at once stop one after the other, the lower id first', async () => {
   const stopped = await Stopped.start()
   const { cluster } = stopped
   await cluster.create('t', { assignments: ALL })
@@ -148,7 +148,7 @@ test('two that are told at the same moment go one after the other, the lower id 
   assert.deepEqual(cluster.partition(1, 't').isr, [1, 2])
 })
 
-test('where all are told, at once or within seconds, nobody waits, also with one dead', async () => {
+test('if all nodes are signalled at once or within seconds, none waits, even with one dead', async () => {
   const stopped = await Stopped.start()
   const { cluster } = stopped
   const restart = async (): Promise<void> => {
@@ -181,7 +181,7 @@ test('where all are told, at once or within seconds, nobody waits, also with one
   for (const ms of [later, withOneDead]) assert.ok(ms < 4_000, `${ms} ms`)
 })
 
-test('of five nodes two may go, and a third waits for them; the last two of a lost majority are of no use', async () => {
+test('two of five nodes may stop and a third waits for them; the last two do not wait once the majority is lost', async () => {
   const stopped = await Stopped.start({ nodes: 5 })
   const { cluster } = stopped
   await cluster.create('t', { assignments: [[1, 2, 3, 4, 5]] })
@@ -195,7 +195,7 @@ test('of five nodes two may go, and a third waits for them; the last two of a lo
   assert.ok(ms < 4_000, `${ms} ms`)
 })
 
-test('what nobody else could ever take over is not waited for', async () => {
+test('a node does not wait for partitions that no other node could ever take over', async () => {
   const stopped = await Stopped.start({ nodes: 7 })
   const { cluster } = stopped
   await cluster.create('alone', { assignments: [[1], [2]] })
@@ -209,7 +209,7 @@ test('what nobody else could ever take over is not waited for', async () => {
   assert.ok(ms < 4_000, `${ms} ms`)
 })
 
-test('a node by itself goes at once, and so does one that its program stops', async () => {
+test('a standalone node stops immediately, and so does a node that its embedding program stops', async () => {
   const alone = await Stopped.start({ nodes: 1 })
   alone.tell(1)
   assert.ok((await alone.until(1)) < 100)
@@ -220,7 +220,7 @@ test('a node by itself goes at once, and so does one that its program stops', as
   await cluster.settle(Promise.all([cluster.node(2).stop(), cluster.node(3).stop(), left]), 3_000)
 })
 
-test('one that has handed over leads again where the next leader dies, and the third node lacks records', async () => {
+test('a node that has handed over leads again if the new leader dies and the third node lags', async () => {
   const stopped = await Stopped.start()
   const { cluster } = stopped
   await cluster.create('t', { assignments: ALL })
@@ -231,7 +231,7 @@ test('one that has handed over leads again where the next leader dies, and the t
   let isWriting = true
   const write = (): void => {
     if (!isWriting) return
-    // What becomes of these records is not asked: they keep node 3 behind.
+    // The outcome of these records does not matter. They only keep node 3 behind.
     for (const client of clients) void produce(client, 't', batchOf(['x'])).catch(() => undefined)
     cluster.simulation.after(2, write)
   }
@@ -249,7 +249,7 @@ test('one that has handed over leads again where the next leader dies, and the t
   assert.notEqual(cluster.leaderOf('t'), undefined)
 })
 
-test('one whose process stood still, while it seemed to be alone, does not take that time for proof', async () => {
+test('a node that was paused while it seemed to be alone does not count the pause as observed time', async () => {
   const stopped = await Stopped.start()
   const { cluster } = stopped
   const { network } = cluster.simulation

@@ -1,4 +1,4 @@
-// Clusters of several builds: which level of formats is in force, how it rises, and who is refused from then on.
+// Tests mixed-version clusters: which feature level is active, how it rises, and which builds are then rejected.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -32,7 +32,7 @@ async function replace(cluster: SimCluster, id: number, levels: LevelRange): Pro
   await cluster.boot(id)
 }
 
-test('a new cluster starts at the highest level that all its founders know', async () => {
+test('a new cluster starts at the highest level that all its founders support', async () => {
   const same = clusterOf([NOW, NOW, NOW])
   await same.boot(1, 2, 3)
   assert.deepEqual(levelsOf(same), [2, 2, 2])
@@ -41,7 +41,7 @@ test('a new cluster starts at the highest level that all its founders know', asy
   assert.deepEqual(levelsOf(mixed), [1, 1, 1])
 })
 
-test('the level rises by itself once all have known the next one for long enough, and not before', async () => {
+test('the level rises automatically once all nodes have supported the next one long enough, and not before', async () => {
   const cluster = clusterOf([OLD, OLD, OLD], { 'chronik.upgrade.delay.ms': '60000' })
   await cluster.boot(1, 2, 3)
   for (const id of [1, 2]) await replace(cluster, id, NOW)
@@ -49,7 +49,7 @@ test('the level rises by itself once all have known the next one for long enough
   assert.deepEqual(levelsOf(cluster), [1, 1, 1])
   await replace(cluster, 3, NOW)
   await cluster.pass(50_000)
-  // A short absence does not begin the time anew, but nothing rises meanwhile.
+  // A short outage does not reset the delay, but the level does not rise during it.
   await cluster.stop(2)
   await cluster.pass(15_000)
   assert.deepEqual(levelsOf(cluster), [1, 1])
@@ -57,7 +57,7 @@ test('the level rises by itself once all have known the next one for long enough
   await cluster.until('it rises', () => levelsOf(cluster).every((level) => level === 2), 5_000)
 })
 
-test('each node can go back until then, which begins the time anew', async () => {
+test('until the level rises, any node can be downgraded, which resets the delay', async () => {
   const cluster = clusterOf([NOW, NOW, OLD], { 'chronik.upgrade.delay.ms': '30000' })
   await cluster.boot(1, 2, 3)
   await replace(cluster, 3, NOW)
@@ -70,7 +70,7 @@ test('each node can go back until then, which begins the time anew', async () =>
   await cluster.until('it rises', () => levelsOf(cluster).every((level) => level === 2), 15_000)
 })
 
-test('the level rises also where no node runs for so long without a restart', async () => {
+test('the level rises even if every node restarts during the delay', async () => {
   const cluster = clusterOf([OLD, OLD, OLD], { 'chronik.upgrade.delay.ms': '60000' })
   await cluster.boot(1, 2, 3)
   for (const id of [1, 2, 3]) await replace(cluster, id, NOW)
@@ -82,7 +82,7 @@ test('the level rises also where no node runs for so long without a restart', as
   await cluster.until('it rises', () => levelsOf(cluster).every((level) => level === 2), 25_000)
 })
 
-test('an operator completes the upgrade at once, or hears what is in the way', async () => {
+test('an operator completes the upgrade immediately, or learns what blocks it', async () => {
   const cluster = clusterOf([NOW, OLD, NOW], { 'chronik.upgrade.delay.ms': '-1' })
   await cluster.boot(1, 2, 3)
   const upgrade = (dryRun = false) => {
@@ -107,7 +107,7 @@ test('an operator completes the upgrade at once, or hears what is in the way', a
   assert.deepEqual(await upgrade(), { ok: true, value: { before: 2, level: 2 } })
 })
 
-test('a node that is not upgraded yet says so, and not that there is nothing to do', async () => {
+test('a node that is not upgraded yet reports that, instead of reporting nothing to do', async () => {
   const cluster = clusterOf([NOW, { min: 1, max: 3 }, { min: 1, max: 3 }])
   await cluster.boot(1, 2, 3)
   for (const id of [1, 2]) {
@@ -117,7 +117,7 @@ test('a node that is not upgraded yet says so, and not that there is nothing to 
   }
 })
 
-test('a cluster whose founder dies at once begins at a level that the others know', async () => {
+test('a cluster whose founder dies immediately starts at a level that the others support', async () => {
   const formed = new Set<string>()
   const cluster = SimCluster.off({
     nodes: 3,
@@ -151,12 +151,12 @@ test('a build that is too old or too new for the cluster is refused, with what t
   assert.match(await refusalOf(old, 3, NEXT), /supports levels 2 to 3: .*"chronik cluster upgrade"/)
 })
 
-test('who was started as an older build while the level rose ends when it reads so', async () => {
+test('a node that was started as an older build while the level rose exits when it reads the new level', async () => {
   const cluster = clusterOf([NOW, NOW, OLD], { 'chronik.upgrade.delay.ms': '-1' })
   await cluster.boot(1, 2, 3)
   await replace(cluster, 3, NOW)
   const raised = cluster.node(1).admin.upgrade({ dryRun: false })
-  // Its directory does not say anything yet.
+  // The node's directory does not record the new level yet.
   cluster.kill(3)
   const result = await cluster.settle(raised)
   assert.ok(result.ok, JSON.stringify(result))

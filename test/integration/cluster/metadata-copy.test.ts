@@ -1,4 +1,4 @@
-// All metadata over HTTP, for a backup: as of one moment, and what is secret for those alone who have shown who they are.
+// Tests the metadata copy for backups over HTTP: it is a point-in-time copy, and includes secrets only for authenticated callers.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -15,7 +15,7 @@ import { Chronik } from '../../../src/server/chronik.ts'
 const stateIn = (text: string | null | undefined): MetadataState =>
   decodeMetadataSnapshot(Buffer.from(text ?? '', 'base64'), asOffset(0))
 
-test('the metadata is told whole, again once it has changed, and secrets to who has logged in', async (t) => {
+test('the metadata is returned in full, again after a change, and with secrets only to authenticated callers', async (t) => {
   const node = await Chronik.start({ http: { host: '127.0.0.1', port: 0 } })
   t.after(() => node.stop())
   const [host = '', port] = node.bootstrap.split(':')

@@ -1,4 +1,4 @@
-// What operators are shown of a move, and what an undone removal moves, on whole nodes in simulated time.
+// Tests the reported progress of a reassignment, and the moves after an undone removal, on full nodes in simulated time.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -19,7 +19,7 @@ test('the progress of a move follows the bytes, however much the records differ 
   const send = (bytes: number) => producer.send({ topic: 't', partition: 0, key: null, value: Buffer.alloc(bytes) })
   for (let i = 0; i < 40; i++) await sim.settle(send(100_000))
   await sim.settle(Promise.all(Array.from({ length: 500 }, () => send(1))))
-  // While the learner is slow to respond, the leader tries its newest records on it.
+  // While the learner is slow to respond, the leader probes it with its newest records.
   sim.host(2).pause()
   const untilMs = sim.simulation.nowMs + 300
   const writing = (async () => {

@@ -95,7 +95,7 @@ test('a throttled learner is outside the ISR, a cancellation deletes it, and a m
   assert.equal((await values()).length, 40)
 })
 
-test('a joined node learns the metadata, and takes over a coordinator shard', async () => {
+test('a joined node learns the metadata, and takes over a coordinator partition', async () => {
   const sim = SimCluster.off({ config: SMALL_INTERNAL_TOPICS })
   const moves = new Moves(sim, [1, 2, 3, 4])
   await sim.boot(1, 2, 3)

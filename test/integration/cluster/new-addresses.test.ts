@@ -1,4 +1,4 @@
-// Nodes that come back with other addresses, as pods do: how soon the cluster is there for its clients again.
+// Tests how soon a cluster serves clients again after its nodes return with new addresses, as pods do.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,7 +8,7 @@ import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const ALL = [[1, 2, 3]]
 
-/** The nodes vanish without a word, and begin anew elsewhere; the name server hears of it after so long. */
+/** The nodes vanish abruptly and restart at new addresses. DNS is updated after `lagMs`. */
 async function move(cluster: SimCluster, ids: readonly number[], lagMs: number): Promise<void> {
   for (const id of ids) {
     cluster.kill(id)
@@ -19,12 +19,12 @@ async function move(cluster: SimCluster, ids: readonly number[], lagMs: number):
   void cluster.begin(...ids)
 }
 
-/** How long a client that has just come waits for its first acknowledgement, in ms. */
+/** How long a new client waits for its first acknowledgement, in ms. */
 async function firstAcknowledgement(cluster: SimCluster): Promise<number> {
   const sinceMs = cluster.simulation.nowMs
   const env = cluster.simulation.host(`program at ${sinceMs}`).boot()
   const bootstrap = cluster.ids.map((id) => ({ host: cluster.host(id).name, port: 9092 }))
-  // An address that nobody has any more does not answer.
+  // Connections to an abandoned address get no response.
   const client = new Cluster(env, { bootstrap, connectTimeoutMs: 500 })
   const producer = new Producer(client)
   const value = Buffer.from('x')
@@ -44,7 +44,7 @@ test('after all nodes came back with new addresses, the first acknowledgement co
   }
 })
 
-test('a node alone that vanished and came back elsewhere is in sync soon', async () => {
+test('a single node that vanished and returned at a new address is soon in sync', async () => {
   const cluster = await SimCluster.start({ seed: 3 })
   await cluster.create('t', { assignments: ALL })
   for (const id of [cluster.leaderOf('t')!, 3, 2]) {

@@ -1,5 +1,5 @@
-// Lists of groups while their coordinators move: a partition of the committed offsets that changes hands between two nodes'
-// answers is on neither's list, and no group may seem to be gone because of that.
+// Tests listing groups while their coordinators move. An offsets topic partition that moves between two nodes' responses is in
+// neither response, and that must not make its groups seem deleted.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -17,7 +17,7 @@ const STATE = '__share_group_state'
 const CONFIG = {
   'offsets.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '1',
-  // A node that returns would take its leaderships back, and end the locks once more.
+  // Otherwise a returning node would take its leaderships back and release the locks again.
   'auto.leader.rebalance.enable': 'false',
   'share.coordinator.state.topic.num.partitions': '1',
   'share.coordinator.state.topic.prune.interval.ms': '500',
@@ -67,7 +67,7 @@ async function queue(
   return { cluster, admin, coordinator, connect, member, total }
 }
 
-test('acceptances, back-offs and owed dead letters survive the coordinator and the leader', async () => {
+test('acknowledgements, back-offs and pending dead letters survive a coordinator and a leader failover', async () => {
   const { cluster, connect, member, total } = await queue({
     'errors.deadletterqueue.topic.name': 'dlq.jobs',
     'chronik.share.retry.backoff.ms': '10000',
@@ -133,7 +133,7 @@ test('`read_committed` waits for a transaction and skips it if aborted; a thrott
   assert.deepEqual([throttled.acquired, throttled.throttleTimeMs > 0, total('in_flight_records')], ['3-3#1', true, 1])
 })
 
-test('a new leader writes the dead letters that are owed although nobody fetches', async () => {
+test('a new leader writes pending dead letters even if no consumer fetches', async () => {
   const { cluster, connect, member, total } = await queue(
     { 'errors.deadletterqueue.topic.name': 'dlq.jobs', 'errors.deadletterqueue.copy.record.enable': 'true' },
     { configs: { 'max.message.bytes': '2000000' } },
@@ -156,7 +156,7 @@ test('a new leader writes the dead letters that are owed although nobody fetches
   assert.deepEqual(await cluster.settle(fetchValues(reader, 'dlq.jobs', 0)), ['0:a', '1:', '2:c'])
 })
 
-test('a queue passes what compaction removed, and a coordinator that missed the pruned log takes over', async () => {
+test('a queue skips compacted records, and a coordinator that missed the pruned log takes over', async () => {
   const { cluster, connect, member, total } = await queue(
     {},
     { configs: { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '500' } },

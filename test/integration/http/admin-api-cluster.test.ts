@@ -1,4 +1,4 @@
-// The admin API of three real nodes: any of them answers for all, also while one is gone; and who watches is told.
+// Tests the admin API of three real nodes: any node responds for the whole cluster, also while one is down, and streams its events.
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
@@ -11,7 +11,7 @@ import { Chronik } from '../../../src/server/chronik.ts'
 const IDS = [1, 2, 3]
 const nodes = new Map<number, Chronik>()
 
-/** Who asked the brokers for anything. */
+/** The principals that sent requests to the brokers. */
 const requesters = new Set<string>()
 const note = ({ principal, listener }: Requester): boolean => {
   if (listener !== 'HTTP') requesters.add(principalText(principal))
@@ -52,7 +52,7 @@ async function until<T>(what: string, probe: () => Promise<T | undefined>): Prom
   assert.fail(`not within ten seconds: ${what}`)
 }
 
-test('any node answers for the cluster, and does so while another is gone', async () => {
+test('any node responds for the whole cluster, also while another is down', async () => {
   await at(1).call('createTopic', { body: { name: 'spread', partitions: 6 } })
   const params = { name: 'spread' }
   // On a busy machine another replica may win first; then leaderships return to the preferred ones.
@@ -135,6 +135,6 @@ async function readStream(id: number): Promise<{ text: () => string; close: () =
   }
 }
 
-test('what the API asks of any node, it asks as a node: listeners may demand logins', () => {
+test('the API calls other nodes as a node, so listeners may require authentication', () => {
   assert.deepEqual([...requesters].toSorted(), ['Node:1', 'Node:2', 'Node:3'])
 })

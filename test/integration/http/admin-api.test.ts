@@ -1,4 +1,4 @@
-// The admin API of a real node, over real HTTP: topics, records, groups and configs, made and read as the console does it.
+// Tests the admin API of a real node over HTTP. Topics, records, groups and configs are created and read as the console does.
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -28,13 +28,13 @@ after(async () => {
 
 const produce = (name: string, body: object) => api.call('produce', { params: { name }, body: { value: 'v', ...body } })
 
-test('a node whose HTTP listens on all addresses says where others find it', async () => {
+test('a node whose HTTP listens on all addresses advertises a reachable one', async () => {
   const open = await Chronik.start({ http: { host: '0.0.0.0', port: 0 } })
   assert.equal(open.admin.view().nodes[0]?.http, `127.0.0.1:${open.http?.port}`)
   await open.stop()
 })
 
-test('a topic is made, described, grown, shortened and deleted', async () => {
+test('a topic is created, described, expanded, truncated and deleted', async () => {
   const made = await api.call('createTopic', {
     body: { name: 'orders', partitions: 2, configs: { 'retention.ms': '3600000' } },
   })
@@ -59,7 +59,7 @@ test('a topic is made, described, grown, shortened and deleted', async () => {
   assert.equal((await api.call('topics')).total, 0)
 })
 
-test('a topic is emptied, and goes on where it was', async () => {
+test('an emptied topic continues at its previous offsets', async () => {
   const params = { name: 'full' }
   await api.call('createTopic', { body: { name: 'full', partitions: 2 } })
   for (let i = 0; i < 4; i++) await produce('full', { partition: i % 2 })
@@ -75,7 +75,7 @@ test('a topic is emptied, and goes on where it was', async () => {
   await api.call('deleteTopic', { params })
 })
 
-test('the groups of a topic, with what each has left there', async () => {
+test('the groups of a topic are listed with their lag on it', async () => {
   for (const name of ['read', 'other']) await api.call('createTopic', { body: { name } })
   for (let i = 0; i < 3; i++) await produce('read', {})
   await produce('other', {})
@@ -128,7 +128,7 @@ describe('records', () => {
     }
   })
 
-  test('the newest, merged by time; what follows comes with `from`', async () => {
+  test('the newest records are merged by time, and `from` returns the following ones', async () => {
     const newest = await read({ latest: 4 })
     assert.deepEqual(newest.texts, ['value 8', 'value 9', 'value 10', 'value 11'])
     assert.equal(newest.atEnd, true)
@@ -138,7 +138,7 @@ describe('records', () => {
     assert.deepEqual(later.texts, ['value 12'])
   })
 
-  test('every record once, whatever the size of the pages', async () => {
+  test('every record is returned once, for any page size', async () => {
     for (const limit of [1, 4, 5, 100]) {
       const seen: unknown[] = []
       let answer = await read({ offset: 0, limit })
@@ -154,7 +154,7 @@ describe('records', () => {
     }
   })
 
-  test('by key, content, time and partition', async () => {
+  test('records are filtered by key, content, time and partition', async () => {
     assert.equal((await read({ offset: 0, key: 'k1' })).texts.length, 6)
     assert.deepEqual((await read({ offset: 0, contains: 'lue 7' })).texts, ['value 7'])
     assert.deepEqual((await read({ partition: 0, offset: 2 })).texts, ['value 6', 'value 9'])
@@ -165,7 +165,7 @@ describe('records', () => {
     assert.deepEqual((await read({ time: '2999-01-01T00:00:00Z' })).texts, [])
   })
 
-  test('bytes that are no text are base64, both ways', async () => {
+  test('binary data is base64 in both directions', async () => {
     const bytes = Buffer.from([0, 255, 1]).toString('base64')
     const headers = [{ key: 'h', value: bytes }]
     const at = await produce('log', { partition: 0, value: bytes, headers, base64: true })
@@ -176,7 +176,7 @@ describe('records', () => {
   })
 })
 
-test('a group is described, set back and deleted', async () => {
+test('a group is described, has its offsets reset, and is deleted', async () => {
   await api.call('createTopic', { body: { name: 'jobs', partitions: 2 } })
   for (let i = 0; i < 6; i++) await produce('jobs', { partition: i % 2 })
   const params = { id: 'workers/α' }
@@ -204,7 +204,7 @@ test('a group is described, set back and deleted', async () => {
   assert.equal((await api.call('groups')).total, 0)
 })
 
-test('configs with what they mean, and their changes', async () => {
+test('configs are described with their documentation, and can be changed', async () => {
   const { configs } = await api.call('configs')
   const threads = configs.find(({ name }) => name === 'log.retention.ms')
   assert.equal(threads?.unit, 'ms')
@@ -247,13 +247,13 @@ test('reports of chaos runs are listed and read, and nothing else is', async () 
 const text = async (name: 'chaosReport' | 'chaosPage', id: string): Promise<string> =>
   String(await api.call(name, { params: { id } }))
 
-test('it describes itself', async () => {
+test('the API serves its OpenAPI description', async () => {
   const { openapi, paths } = await api.call('openApi')
   assert.equal(openapi, '3.1.0')
   assert.ok(Object.keys(paths as object).includes('/topics/{name}/records'))
 })
 
-describe("what can't be done is refused, with the reason", () => {
+describe('impossible requests are rejected with the reason', () => {
   type Asked = Parameters<ApiCaller['refused']>[1]
   const a = { name: 'refusals' }
   const cases: readonly (readonly [OperationName, Asked, number, string, RegExp])[] = [

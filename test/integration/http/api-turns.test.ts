@@ -1,5 +1,5 @@
-// No request of the HTTP API keeps the event loop to itself, whatever it asks: a node that answers one goes on with its clients. What is
-// done in one turn is counted, in calls of the node's own functions, which no busy machine changes.
+// Tests that no HTTP API request blocks the event loop. The work per turn is measured in calls of the node's own functions, which
+// does not depend on the machine's load.
 
 import assert from 'node:assert/strict'
 import { type Profiler, Session } from 'node:inspector'
@@ -32,7 +32,7 @@ after(() => node.stop())
 
 interface Turn {
   readonly calls: number
-  /** Who was called most. */
+  /** The most frequently called functions. */
   readonly most: string
 }
 
@@ -44,7 +44,7 @@ async function longestTurn(act: () => Promise<unknown>): Promise<Turn> {
   session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: false })
   let longest: Turn = { calls: 0, most: '' }
   let ended = false
-  // In this thread, the answer comes before `post` returns, and tells of what was called since the last one.
+  // On this thread, the response arrives before `post` returns, and covers the calls since the previous one.
   const look = (): void => {
     if (ended) return
     session.post('Profiler.takePreciseCoverage', (_, { result }) => {
@@ -96,10 +96,10 @@ const REQUESTS: readonly (readonly [OperationName, Parameters<ApiCaller['call']>
   ['resetOffsets', { params: { id: 'a' }, body: { topic: 'wide', to: 'latest', dryRun: true } }],
 ]
 
-/** Up to four questions to the leaders are prepared at the same time. */
+/** Up to four requests to the leaders are prepared concurrently. */
 const DESCRIBED_MAX = 4 * (STEPS_PER_TURN + 1)
 
-test('no turn describes more partitions than its share, and none is described for each other one', async (t) => {
+test('no event loop turn describes more partitions than its budget, and the work is not quadratic', async (t) => {
   const { admin } = node
   const describe = admin.eachPartition.bind(admin)
   let inTurn = 0
@@ -131,10 +131,10 @@ test('no turn describes more partitions than its share, and none is described fo
   }
 })
 
-/** Some 70 for each partition of which the protocol answers in one piece; were each held against each other, it would be millions. */
+/** About 70 calls per partition when the protocol responds in one piece. Quadratic work would take millions. */
 const CALLS_MAX = 100 * PARTITIONS
 
-test('no turn is long, whoever works in it', async () => {
+test('no event loop turn is long, whichever code runs in it', async () => {
   for (const [name, asked] of REQUESTS.filter(([one]) => one === 'records' || one === 'groups')) {
     const { calls, most } = await longestTurn(() => api.call(name, asked))
     assert.ok(calls <= CALLS_MAX, `${name}: ${calls} calls in one turn: ${most}`)

@@ -1,10 +1,10 @@
-// What happens to partitions is in the log of every node, also where nobody can ask over HTTP.
+// Tests that every node logs partition events, even if HTTP is off.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
-test('who leads, who is in sync, and topics that are made: a line each', async () => {
+test('leader changes, ISR changes and new topics are each logged in one line', async () => {
   const lines: string[] = []
   const said = (text: RegExp): number => lines.filter((line) => text.test(line)).length
   const cluster = await SimCluster.start({ log: (line) => lines.push(line) })

@@ -1,5 +1,5 @@
-// Every operation of the HTTP API is held to the caller's quotas, hides what its ACLs hide, and is audited. The tests go through the
-// table of operations, so they cover a new one without being changed.
+// Tests that every HTTP API operation enforces quotas and ACLs, and is audited. The tests iterate over the operation table, so they
+// cover new operations automatically.
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
@@ -59,7 +59,7 @@ after(async () => {
 
 const get = (path: string) => callHttp(node.http!, { method: 'GET', path, timeoutMs: 10_000 })
 
-/** Of the user, for as long as `act` takes. */
+/** Sets a quota for the user while `act` runs. */
 async function withQuota(key: string, value: number, act: () => Promise<void>): Promise<void> {
   const entity = [{ entityType: 'user', entityName: 'ANONYMOUS' }]
   const alter = async (remove: boolean): Promise<void> => {
@@ -82,7 +82,7 @@ async function assertThrottled(name: OperationName, asked: object): Promise<void
   assert.deepEqual([status, code], [429, 'THROTTLING_QUOTA_EXCEEDED'], name)
 }
 
-test('an operation declares the quota of what it may do, and audits no secret', () => {
+test('every operation declares the right quota, and audits no secret', () => {
   for (const [name, { needs, quota, audit, path, body, query }] of ALL) {
     const onTopic =
       typeof needs === 'object' && 'named' in needs && 'topic' in needs.named ? needs.named.topic : undefined
@@ -167,7 +167,7 @@ test('producing over HTTP and over the Kafka protocol draws on one quota', async
   })
 })
 
-test('reading is charged what was scanned, also where a filter keeps nothing', async () => {
+test('a read is charged for the bytes scanned, even if a filter matches nothing', async () => {
   await withQuota('consumer_byte_rate', 100, async () => {
     const asked = { params: { name: 'open' }, query: { offset: 0, contains: 'absent' } }
     assert.deepEqual((await api.call('records', asked)).records, [])
@@ -189,7 +189,7 @@ test('partitions are charged to the mutation quota, unless the request is reject
   })
 })
 
-test('the request quota holds every route but logging in, and /metrics too', async () => {
+test('the request quota applies to /metrics and to every route except login', async () => {
   await withQuota('request_percentage', 0.0001, async () => {
     await api.call('topics')
     const params = new Proxy({}, { get: () => 'open' })

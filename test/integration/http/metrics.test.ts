@@ -1,5 +1,5 @@
-// The metrics of whole nodes: names that keep to the conventions, lag that is told by a coordinator which does not hold what the
-// group reads, and elections with their reasons. Nodes of the simulated world are scraped as real ones are.
+// Tests the metrics of full nodes: naming conventions, lag from a coordinator without a replica of the consumed partition, and
+// election reasons. Simulated nodes are scraped like real ones.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -10,7 +10,7 @@ import { ZERO_UUID } from '../../../src/protocol/schema.ts'
 import { textFormat } from '../../../src/base/metrics/text-format.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
-/** Labels whose values have a bound: what exists in the cluster, or stands in a table. */
+/** Labels with bounded cardinality: their values are entities of the cluster, or come from a fixed table. */
 const BOUNDED_LABELS: ReadonlySet<string> = new Set([
   'api',
   'client_id',
@@ -42,8 +42,8 @@ async function scrape(cluster: SimCluster, id: number): Promise<string> {
   return [...textFormat(metrics, 1_000)].join('')
 }
 
-test('names, units, help and labels keep to the conventions', async () => {
-  // It declares more than one without an object store.
+test('names, units, help and labels follow the conventions', async () => {
+  // A node with an object store declares more metrics.
   const cluster = await SimCluster.start({ nodes: 1, config: SIM_S3_CONFIGS })
   const families = cluster.node(1).metrics.families()
   assert.ok(families.length > 40)
@@ -75,7 +75,7 @@ test('a page is well-formed, and every node has one', async () => {
   assert.deepEqual([led.reduce((a, b) => a + b), ...all], [2, 2, 2, 2])
 })
 
-test('the coordinator tells the lag of a group, whoever holds what it reads', async () => {
+test("the coordinator reports a group's lag, whichever nodes hold its partitions", async () => {
   const cluster = await SimCluster.start()
   const anyone = await cluster.connect(1)
   const coordinatorOf = async (): Promise<number> => {
@@ -124,12 +124,12 @@ test('the coordinator tells the lag of a group, whoever holds what it reads', as
   for (const id of others) {
     assert.equal(cluster.node(id).metrics.sum('chronik_group_lag_records'), 0, 'told once')
   }
-  // What was known stays when nobody can say more.
+  // The last known value is kept when no leader responds.
   cluster.kill(others[0]!)
   assert.equal(await lagOf('elsewhere'), 3)
 })
 
-test('elections have their reasons, and followers their lag', async () => {
+test("elections are counted by reason, and followers' lag is reported", async () => {
   const cluster = await SimCluster.start({ config: { 'auto.leader.rebalance.enable': 'false' } })
   await cluster.create('t', { assignments: [[1, 2, 3]] })
   const client = await cluster.connect(1)

@@ -1,4 +1,4 @@
-// The requests that operators' tools send to a cluster: who votes on its metadata, elections, reassignments, nodes.
+// Tests the Kafka requests that operators' tools send: metadata voters, elections, reassignments and nodes.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -12,7 +12,7 @@ import { listPartitionReassignments } from '../../../src/protocol/messages/list-
 import { NOT_REQUESTED } from '../../../src/security/authorized-operations.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
-test('operators see the voters of the metadata, and bring leaders home', async () => {
+test('operators can list the metadata voters and elect preferred leaders', async () => {
   const cluster = await SimCluster.start({ config: { 'auto.leader.rebalance.enable': 'false' } })
   await cluster.create('t', {
     assignments: [
@@ -106,7 +106,7 @@ test('operators see the voters of the metadata, and bring leaders home', async (
   assert.ok([2, 3].includes(described.controllerId))
 })
 
-test('a node tells how large its disk is and how much is left, and what may be done with a group', async () => {
+test('a node reports its disk size and free space, and the authorized operations on a group', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t')
   const client = await cluster.connect(1)
@@ -120,7 +120,7 @@ test('a node tells how large its disk is and how much is left, and what may be d
     const answer = await cluster.settle(client.send(APIS.FindCoordinator, 4, request))
     return answer.coordinators[0]!.nodeId
   }
-  // The first question creates the topic of the groups.
+  // The first request creates the offsets topic.
   await find()
   await cluster.pass(500)
   const coordinator = await cluster.connect(await find())

@@ -1,4 +1,4 @@
-// What the console's message browser and group pages ask of the API: paging backwards, filters, offsets by partition, and odd names.
+// Tests the API calls of the console's message browser and group pages: paging backwards, filters, per-partition offsets and unusual names.
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'

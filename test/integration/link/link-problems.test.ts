@@ -1,4 +1,4 @@
-// What a link can't copy is named in the destination, and holds back nothing else.
+// Tests that whatever a link cannot copy is reported in the destination and blocks nothing else.
 // `verify/sim/features/link/partial-failures.ts` has more cases.
 
 import assert from 'node:assert/strict'

@@ -109,7 +109,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
 
 const record = (key: number) => ({ timestamp: 1n, key, valueBytes: 200 })
 
-test('compaction removes more offsets than one filler stands for: below the log start, and in one batch', async () => {
+test('compaction removes more offsets than one filler can cover, below the log start and in one batch', async () => {
   const { cluster, client, link, errors } = await start(1)
   const logStart = 10_000_000_000
   const next = logStart + FILLER_OFFSETS_MAX + 1

@@ -1,4 +1,4 @@
-// Whatever the schema registry answers with 200 takes effect; the rest is refused. In simulated time.
+// Tests that every schema registry request that gets status 200 takes effect, and that all others are rejected. Runs in simulated time.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -107,7 +107,7 @@ test('configs and modes take effect', async () => {
   assert.equal(await api.error('POST /subjects/c/versions', { ...unsorted, deleted: true }), 42205)
 })
 
-test('what would have no effect is refused', async () => {
+test('requests that would have no effect are rejected', async () => {
   const api = await oneNode()
   await api.register('a', V1)
   const register = 'POST /subjects/a/versions'

@@ -222,7 +222,7 @@ test('a node without a replica answers, and lists come in pages', async () => {
   assert.deepEqual(await idsOf('latestOnly=true'), [4, 6])
 })
 
-test('an id that several contexts have is that of the context with the subject', async () => {
+test('an id that exists in several contexts resolves in the context of the subject', async () => {
   const { api } = await oneNode()
   const [own, imported] = [avroRecord('Own'), avroRecord('Imported')]
   assert.deepEqual([await api.register('a', own), await api.register(':.eu:b', imported)], [1, 1])

@@ -1,5 +1,5 @@
-// Access rules change while clients work and leaders fail: once a node has applied a change, nobody uses a right there for longer than a
-// second that the change took away. A fetch that waits for records is the one that could.
+// Tests ACL changes while clients work and leaders fail. Once a node has applied a change, no client keeps a revoked permission there
+// for more than a second. Long-polling fetches are the main risk.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -31,7 +31,7 @@ const denials = {
   permissionType: 2,
 }
 
-/** What a node said of the rule that denies, or did about it. */
+/** An observation of a node: whether it had the deny ACL, or whether it served records. */
 interface Seen {
   readonly node: number
   readonly atMs: number
@@ -53,7 +53,7 @@ class Clients {
     this.#isOver = true
   }
 
-  /** Goes on after whatever fails with a node that is killed. */
+  /** Repeats `act`, ignoring failures that killed nodes cause. */
   async each(ms: number, act: () => Promise<void>): Promise<void> {
     while (!this.#isOver) {
       await act().catch(() => undefined)
@@ -85,7 +85,7 @@ class Clients {
     await this.on(this.#cluster.leaderOf('t'), (client) => client.send(produce, 9, request))
   }
 
-  /** Waits for more records than there are. */
+  /** A fetch that waits for more records than exist. */
   async read(maxWaitMs: number): Promise<void> {
     const node = this.#cluster.leaderOf('t') ?? 1
     const request = fetchRequest('t', 0, { maxWaitMs, minBytes: 1_000_000 })
@@ -96,7 +96,7 @@ class Clients {
   }
 }
 
-/** Records that a node gave although it had denied them for too long. */
+/** Returns the records that a node served too long after it applied the deny ACL. */
 function heldOn(seen: readonly Seen[]): Seen[] {
   return seen.filter(({ node, atMs, what }, i) => {
     if (what !== 'gave records') return false
@@ -108,7 +108,7 @@ function heldOn(seen: readonly Seen[]): Seen[] {
 }
 
 for (const seed of [2]) {
-  test(`nobody keeps a right that was taken away, seed ${seed}`, async () => {
+  test(`no client keeps a revoked permission, seed ${seed}`, async () => {
     const lines: string[] = []
     const cluster = await SimCluster.start({
       seed,

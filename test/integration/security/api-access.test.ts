@@ -1,5 +1,5 @@
-// The HTTP API asks the authorizer for what its operations state, and answers those who may not. What the node itself asks of the
-// broker for an answer, it asks as a node.
+// Tests that the HTTP API checks the permissions that its operations declare, and rejects unauthorized callers. Its own requests to
+// the broker are made as a node.
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
@@ -10,7 +10,7 @@ import type { Requester, Authorizer } from '../../../src/security/authorizer.ts'
 import { type AclOperation, AclResource, type NeedsOfEach } from '../../../src/security/rights.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 
-/** Lets nodes do everything, and others what a test says. */
+/** Allows nodes everything, and other principals what the test specifies. */
 class Guard implements Authorizer {
   readonly asked = new Set<string>()
   readonly principals = new Set<string>()
@@ -53,7 +53,7 @@ const REFUSALS: Readonly<Record<number, string>> = {
   [AclResource.cluster]: 'CLUSTER_AUTHORIZATION_FAILED',
 }
 
-/** Of the requests below; the others are sent an empty one, since authorization comes before validation. */
+/** Bodies for the requests below. Other requests get an empty body, because authorization precedes validation. */
 const BODIES: Partial<Record<OperationName, object>> = {
   transferLeader: { topic: 'open', partition: 0 },
   drain: { node: 1 },
@@ -71,7 +71,7 @@ const BODIES: Partial<Record<OperationName, object>> = {
   changeConfigs: { set: { 'num.partitions': '1' } },
 }
 
-test('who may do nothing is refused each operation that takes a right on something', async () => {
+test('a caller without permissions is denied every operation that requires one', async () => {
   authorizer.may = () => false
   const params = { name: 'none', id: 'none', transactionalId: 'none' }
   for (const [name, { needs, body: schema }] of Object.entries<Operation>(operations)) {
@@ -92,7 +92,7 @@ test('who may do nothing is refused each operation that takes a right on somethi
   }
 })
 
-test('lists and details show what the caller may know, and the rest is asked for as stated', async () => {
+test('lists and details show only what the caller may describe, and other checks match their declarations', async () => {
   const asks = async (name: OperationName, call: () => Promise<unknown>): Promise<void> => {
     const { needs }: Operation = operations[name]
     assert.ok(needs !== 'nothing' && 'each' in needs)
@@ -117,7 +117,7 @@ test('lists and details show what the caller may know, and the rest is asked for
       groups.map(({ id }) => id),
       ['mine'],
     )
-    // Else it would show which groups read the topic, and whether there is one.
+    // Otherwise the response would reveal whether the topic exists and which groups read it.
     const refused = await api.refused('groups', { query: { topic: 'hidden' } })
     assert.equal(refused.code, 'TOPIC_AUTHORIZATION_FAILED')
   })
@@ -139,7 +139,7 @@ test('lists and details show what the caller may know, and the rest is asked for
   })
 })
 
-test('what the API asks of the broker comes from the node, not from a stranger', async () => {
+test("the API's requests to the broker are made as the node, not as an unauthenticated client", async () => {
   authorizer.may = () => true
   await api.call('records', { params: { name: 'open' } })
   assert.deepEqual([...authorizer.principals].toSorted(), ['Node at PLAINTEXT', 'User at HTTP'])

@@ -1,4 +1,4 @@
-// The audit trail says who changed what, goes on after a leader has failed, and has nothing to say about itself.
+// Tests that the audit trail records who changed what, survives a leader failure, and does not audit itself.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -32,7 +32,7 @@ async function trailOf(cluster: SimCluster): Promise<Line[]> {
   return Array.from(dataRecordsIn(records), ({ value }) => JSON.parse(Buffer.from(value!).toString()) as Line)
 }
 
-test('who changed what stands in the topic, whichever node was asked', async () => {
+test('the audit topic records who changed what, whichever node got the request', async () => {
   const cluster = await SimCluster.start({
     config: {
       'chronik.audit.topic': 'audit',
@@ -55,7 +55,7 @@ test('who changed what stands in the topic, whichever node was asked', async () 
   const configs = [{ name: 'retention.ms', value: '5000' }]
   const resources = [{ resourceType: 2, resourceName: 'orders', configs }]
   await cluster.settle(second.send(alterConfigs, 2, { resources, validateOnly: false }))
-  // What a node has not written when it is killed is in its log alone.
+  // Wait, because lines that a node has not produced when it is killed are only in its own log.
   await cluster.pass(1_000)
   cluster.kill(cluster.leaderOf('audit') === 3 ? 3 : 1)
   const left = await cluster.connect(2)
@@ -82,7 +82,7 @@ test('who changed what stands in the topic, whichever node was asked', async () 
   assert.equal((await trailOf(cluster)).length, trail.length)
 })
 
-test('every item of a request is named, and a reset is told from routine commits', async () => {
+test('every item of a request is named, and an offset reset is distinguished from routine commits', async () => {
   const cluster = await SimCluster.start({
     nodes: 1,
     config: {
@@ -141,7 +141,7 @@ test('every item of a request is named, and a reset is told from routine commits
   assert.ok(trail.every(({ by, via }) => by === 'User:ANONYMOUS' && via === 'kafka'))
 })
 
-test('what is too much before the node serves is dropped and counted', () => {
+test('lines that overflow the buffer before the node serves are dropped and counted', () => {
   const { clock, log } = new Simulation(1).host('a').boot()
   const metrics = new Metrics()
   const trail = new AuditTrail({ topic: 'audit', nodeId: 1, clock, metrics })

@@ -1,4 +1,4 @@
-// What nodes send each other is encrypted, and a cluster that is in use changes over node by node.
+// Tests TLS between nodes, and enabling it on a live cluster with a rolling restart.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -11,13 +11,13 @@ import { Chronik } from '../../../src/server/chronik.ts'
 import { OptionsError, checkOptions } from '../../../src/server/options.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
-/** How many of the others each node encrypts with, and they with it. */
+/** For each node, the number of peers with which it uses TLS in both directions. */
 const encrypted = (cluster: SimCluster): number[] =>
   cluster.up.map((id) => cluster.node(id).metrics.sum('chronik_peer_encrypted'))
 
 const configOf = (encryption: Encryption) => ({ 'chronik.cluster.encryption': encryption })
 
-test('nodes encrypt by themselves where one of their listeners does', async () => {
+test('nodes use TLS between each other by default if one of their listeners does', async () => {
   const simulation = new Simulation(1)
   const { certificates, key } = new TestAuthority('authority').identity('node')
   const peers = [1, 2].map((nodeId) => ({ nodeId, host: `node-${nodeId}`, port: 9192 }))
@@ -38,7 +38,7 @@ test('nodes encrypt by themselves where one of their listeners does', async () =
   for (const { metrics } of nodes) assert.equal(metrics.sum('chronik_peer_encrypted'), 1)
 })
 
-test('a cluster that is written to changes over and back, and every record is taken', async () => {
+test('a cluster under write load switches to TLS and back, and accepts every record', async () => {
   const cluster = await SimCluster.start()
   assert.deepEqual(encrypted(cluster), [0, 0, 0])
   await cluster.create('t', { partitions: 3 })
@@ -85,7 +85,7 @@ test('a cluster that is written to changes over and back, and every record is ta
   consumer.close()
 })
 
-test('what takes a secret says so', () => {
+test('an encryption setting that needs a cluster secret says so', () => {
   const peers = [1, 2].map((nodeId) => ({ nodeId, host: '127.0.0.1', port: 9190 + nodeId }))
   const cluster = { raft: { host: '127.0.0.1', port: 9191 }, peers }
   assert.throws(

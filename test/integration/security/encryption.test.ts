@@ -1,4 +1,4 @@
-// A listener that encrypts, in the simulated world: its certificates are renewed while it runs, and what can't work is refused.
+// Tests a simulated TLS listener: certificates are reloaded at run time, and invalid configs are rejected.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -55,7 +55,7 @@ test('certificates are renewed while the node runs, and broken ones change nothi
   assert.ok(isOf(second, await shown()))
   assert.equal(Math.round((leftSeconds() - before) / 86_400), 9)
 
-  // The certificate is there, its key is not yet.
+  // The new certificate is written, but its key is not yet.
   const complaints = () => lines.filter((line) => line.includes('the old ones stay in use'))
   await simulation.settle(write(env, KEY_STORE, third.certificates, second.key))
   await pass(100_000)
@@ -69,7 +69,7 @@ test('certificates are renewed while the node runs, and broken ones change nothi
   await pass(40_000)
   assert.ok(isOf(third, await shown()))
 
-  // Whoever may read configs is not told passwords.
+  // Describing configs does not reveal passwords.
   const cluster = new Cluster(client, { bootstrap: [LISTENER], tls: trust })
   const described = cluster
     .anyConnection()
@@ -87,7 +87,7 @@ test('certificates are renewed while the node runs, and broken ones change nothi
   await simulation.settle(node.stop())
 })
 
-test('what can not work is refused at the start, with what to do', async () => {
+test('an invalid TLS config is rejected at startup, with advice', async () => {
   const simulation = new Simulation(1)
   const env = simulation.host('node').boot()
   const { certificates, key } = authority.identity('node')

@@ -1,5 +1,5 @@
-// Users are removed, come back and get other passwords while clients work and leaders fail: once a node has applied a change, nobody is
-// served there for longer than a second who could not log in any more.
+// Tests deleting and recreating users and changing passwords while clients work and leaders fail. Once a node has applied a change,
+// it serves no client with revoked credentials for more than a second.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -24,13 +24,13 @@ const LOOK_MS = 100
 const MECHANISM = { name: 'SCRAM-SHA-256', number: 1 } as const
 const ITERATIONS = 4096
 
-/** Passwords are numbers, each used once; 0: there is no user. A node tells which one it knows by the iterations. */
+/** Passwords are numbers, each used once, and 0 means that the user does not exist. The iteration count reveals which one a node has. */
 interface Seen {
   readonly node: number
   readonly atMs: number
   readonly what: 'knows' | 'served'
   readonly password: number
-  /** Of the login that is served. */
+  /** When the served connection authenticated. */
   readonly sinceMs: number
 }
 
@@ -51,7 +51,7 @@ class Clients {
     this.#isOver = true
   }
 
-  /** Goes on after whatever fails with a node that is killed. */
+  /** Repeats `act`, ignoring failures that killed nodes cause. */
   async each(ms: number, act: () => Promise<void>): Promise<void> {
     while (!this.#isOver) {
       await act().catch(() => undefined)
@@ -72,7 +72,7 @@ class Clients {
     }
   }
 
-  /** Of two changes one removes the user or gives another password, the other makes the user again. */
+  /** Every third change deletes the user. The others set a new password, creating the user if necessary. */
   async change(): Promise<void> {
     const number = ++this.changes
     const isRemoval = this.password > 0 && number % 3 === 0
@@ -97,7 +97,7 @@ class Clients {
     this.#note({ node, what: 'knows', password: iterations - ITERATIONS, sinceMs: 0 })
   }
 
-  /** Works on one connection for as long as it stands. */
+  /** Sends requests on one connection until it is closed. */
   async work(node: number): Promise<void> {
     const { password } = this
     await this.on(node, LOGIN_PORT, async (client) => {
@@ -108,11 +108,11 @@ class Clients {
       const sinceMs = this.cluster.simulation.nowMs
       while (!this.#isOver) {
         await client.send(produce, 9, produceRequest('t', batchOf(['v'])))
-        // It waits for more than there is.
+        // This fetch waits for more data than exists.
         const request = fetchRequest('t', 0, { maxWaitMs: 3_000, minBytes: 10_000_000 })
         await client.send(fetch, 11, request)
         this.#note({ node, what: 'served', password, sinceMs })
-        // Who does not lead the topic answers at once.
+        // A node that does not lead the topic responds immediately.
         await this.#pause(LOOK_MS)
       }
     })
@@ -123,7 +123,7 @@ class Clients {
   }
 }
 
-/** Who was served although the node had known for too long that the user is gone or has another password. */
+/** Returns the requests that a node served too long after it learned of the user's deletion or new password. */
 function heldOn(seen: readonly Seen[]): Seen[] {
   return seen.filter(
     ({ node, atMs, what, password, sinceMs }) =>
@@ -139,7 +139,7 @@ function heldOn(seen: readonly Seen[]): Seen[] {
   )
 }
 
-test('whoever is removed or gets another password is out within a second', async () => {
+test('a user that is deleted or gets a new password is disconnected within a second', async () => {
   const lines: string[] = []
   const cluster = await SimCluster.start({
     seed: 3,

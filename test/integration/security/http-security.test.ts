@@ -1,4 +1,4 @@
-// The HTTP API of a node that encrypts and asks for logins: the same users and rights as over the Kafka protocol.
+// Tests the HTTP API of a node with TLS and authentication, which uses the same users and ACLs as the Kafka protocol.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -96,20 +96,20 @@ const ask = (url: string, headers = {}, more: Partial<HttpCall> = {}): Promise<H
   callHttp(node.http!, { method: 'GET', path: url, headers, tls, timeoutMs: 10_000, ...more })
 const as = (headers: Record<string, string>) => new ApiCaller(node.http, headers, tls)
 
-test('who has not logged in is told how, and still sees whether the node is there', async () => {
+test('an unauthenticated caller is told how to authenticate, and can still check health', async () => {
   const refused = await as({}).refused('topics')
   assert.deepEqual([refused.status, refused.code], [401, 'UNAUTHORIZED'])
   assert.match(refused.message, /Authorization: Basic/)
   assert.deepEqual(await as({}).call('session'), { principal: null, by: 'nothing', ways: ['password'] })
   assert.equal((await ask('/readyz')).status, 200)
   assert.equal((await ask('/metrics')).status, 401)
-  // In plain text there is no more than that.
+  // Plain HTTP serves only health checks.
   assert.equal((await ask('/readyz', {}, { tls: undefined })).status, 200)
   assert.equal((await ask('/api/v1/topics', admin, { tls: undefined })).status, 403)
   assert.equal((await ask('/', {}, { tls: undefined })).status, 307)
 })
 
-test('a user sees and does what the rules allow, and the log names who did and who may not', async () => {
+test('a user sees and does what the ACLs allow, and the log records changes and denials', async () => {
   for (const name of ['mine', 'theirs']) await as(admin).call('createTopic', { body: { name } })
   await as(admin).call('produce', { params: { name: 'mine' }, body: { value: 'v' } })
   const { topics } = await as(alice).call('topics')
@@ -131,7 +131,7 @@ test('a user sees and does what the rules allow, and the log names who did and w
   assert.match(lines('changed over HTTP').at(-1)!, / target=1 .*by=User:admin/)
 })
 
-test('a certificate says who one is, and a superuser by it may do everything', async () => {
+test("a certificate identifies the caller, and a superuser's certificate allows everything", async () => {
   const identity = authority.identity('operator')
   const operator = new ApiCaller(node.http, {}, { ...tls, identity })
   const { principal, by } = await operator.call('session')
@@ -139,7 +139,7 @@ test('a certificate says who one is, and a superuser by it may do everything', a
   await operator.call('createTopic', { body: { name: 'new' } })
 })
 
-test('what is answered for long ends when its reader loses the right, or gets another password', async () => {
+test('a stream ends when its reader loses the permission or gets a new password', async () => {
   const ends = async (change: (cluster: Cluster) => Promise<void>): Promise<void> => {
     const at = { host: '127.0.0.1', port: node.http!.port, path: '/api/v1/stream' }
     const sent = get({ ...at, headers: alice, ca: Buffer.from(authority.certificate) })
@@ -158,7 +158,7 @@ test('what is answered for long ends when its reader loses the right, or gets an
   assert.equal((await as(alice).refused('topics')).status, 401)
 })
 
-test('the node answers under the names of its certificate, and under no other', async () => {
+test('the node accepts the host names in its certificate, and no others', async () => {
   const statusAt = async (host: string): Promise<number | undefined> => {
     const trust = { ca: Buffer.from(authority.certificate), servername: 'localhost' }
     const request = get({ ...node.http, ...trust, path: '/api/v1/topics', headers: { ...admin, host } })

@@ -1,4 +1,4 @@
-// Clients are held to their quotas, on every node, and nobody else notices. All times are simulated.
+// Tests that quotas throttle clients on every node without affecting other clients. All times are simulated.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -26,7 +26,7 @@ async function setQuotas(
   return entries[0]?.errorCode
 }
 
-/** Sends the next as soon as the one before is answered, however long it is told to wait. */
+/** Sends each request as soon as the previous response arrives, ignoring the throttle time. */
 async function flood(client: RawClient, onBytes: (bytes: number) => void): Promise<void> {
   for (;;) {
     const { responses } = await client.send(APIS.Produce, 9, produceRequest('t', BATCH))
@@ -35,7 +35,7 @@ async function flood(client: RawClient, onBytes: (bytes: number) => void): Promi
   }
 }
 
-/** Bytes a second, in each of so many spans of ten seconds. */
+/** Returns the bytes per second in each of `spans` ten-second intervals. */
 async function ratesIn(cluster: SimCluster, spans: number, bytes: () => number): Promise<number[]> {
   const rates: number[] = []
   while (rates.length < spans) {
@@ -50,7 +50,7 @@ function assertNear(rates: readonly number[], rate: number): void {
   for (const one of rates) assert.ok(Math.abs(one / rate - 1) < 0.03, `${rates.join(', ')}`)
 }
 
-test('producers that share a quota are held to it, whatever they do with what they are told', async () => {
+test('producers that share a quota are limited to it, even if they ignore throttle times', async () => {
   const cluster = await SimCluster.start({ nodes: 1 })
   await cluster.create('t')
   await setQuotas(cluster, { 'client-id': 'loud' }, { producer_byte_rate: RATE })
@@ -62,7 +62,7 @@ test('producers that share a quota are held to it, whatever they do with what th
   const [first = 0, ...others] = await ratesIn(cluster, 4, () => bytes)
   assert.ok(first < RATE * 2.1, `ten seconds' worth at once, and not ${first}`)
   assertNear(others, RATE)
-  // It holds from the next request on.
+  // The new quota applies from the next request.
   await setQuotas(cluster, { 'client-id': 'loud' }, { producer_byte_rate: 2 * RATE })
   await cluster.pass(1_000)
   assertNear(await ratesIn(cluster, 2, () => bytes), 2 * RATE)
@@ -72,7 +72,7 @@ test('producers that share a quota are held to it, whatever they do with what th
   assert.ok(metrics.sum('chronik_quota_throttled_connections') > 0)
 })
 
-test('a consumer is held to its quota, gets every record once, and a batch that is larger than any burst', async () => {
+test('a consumer is limited to its quota, and gets every record once, even a batch larger than any burst', async () => {
   const cluster = await SimCluster.start({ nodes: 1 })
   await cluster.create('t')
   const producer = await cluster.connect(1)
@@ -99,18 +99,18 @@ test('a consumer is held to its quota, gets every record once, and a batch that 
   const allBytes = got.reduce((sum, { bytes }) => sum + bytes, 0)
   assert.equal(allBytes, 61 * BATCH.length + huge.length)
   const tookSeconds = (got.at(-1)!.atMs - got[0]!.atMs) / 1000
-  // Ten seconds' worth come at once.
+  // The initial burst is ten seconds of quota.
   assertNear([(allBytes - 200_000) / tookSeconds], 20_000)
 })
 
-test('who must wait is told so at once, is not heard until then, and is neither idle nor in the way', async () => {
+test('a throttled client is notified immediately and muted, is not closed as idle, and blocks no others', async () => {
   const cluster = await SimCluster.start({ nodes: 1, config: { 'connections.max.idle.ms': '5000' } })
   await cluster.create('t')
   await setQuotas(cluster, { user: 'ANONYMOUS', 'client-id': null }, { producer_byte_rate: 500 })
   await setQuotas(cluster, { user: 'ANONYMOUS', 'client-id': 'free' }, { producer_byte_rate: 1e9 })
   const client = await cluster.connect(1)
   const answer = await cluster.settle(client.send(APIS.Produce, 9, produceRequest('t', BATCH)), 100)
-  // Of 10 KB, 5 are ten seconds' worth.
+  // Of the 10 KB, 5 KB are ten seconds of quota.
   assert.ok(Math.abs(answer.throttleTimeMs - 10_000) < 1_000, `${answer.throttleTimeMs}`)
   const sinceMs = cluster.simulation.nowMs
   const versions = { clientSoftwareName: '', clientSoftwareVersion: '' }
@@ -121,14 +121,14 @@ test('who must wait is told so at once, is not heard until then, and is neither 
   assert.equal((await cluster.settle(next, 12_000)).errorCode, ErrorCode.NONE)
   const waitedMs = cluster.simulation.nowMs - sinceMs
   assert.ok(Math.abs(waitedMs - answer.throttleTimeMs) < 100, `${waitedMs}`)
-  // A node that stops waits for nobody who has to wait.
+  // A stopping node does not wait for throttled clients.
   await cluster.settle(client.send(APIS.Produce, 9, produceRequest('t', BATCH)), 100)
   const stoppingMs = cluster.simulation.nowMs
   await cluster.stop(1)
   assert.ok(cluster.simulation.nowMs - stoppingMs < 1_000)
 })
 
-test('who must wait keeps no room from others, whatever it has sent ahead', async () => {
+test('a throttled client holds no buffer space that others need, however much it has pipelined', async () => {
   const config = { 'chronik.inflight.bytes.max': '2000000' }
   const cluster = await SimCluster.start({ nodes: 1, config })
   await cluster.create('t')
@@ -152,11 +152,11 @@ test('who must wait keeps no room from others, whatever it has sent ahead', asyn
     assert.equal(responses[0]?.partitionResponses[0]?.errorCode, ErrorCode.NONE)
   }
   await cluster.pass(60_000)
-  // What had begun to arrive was taken, and nothing behind it.
+  // Only requests that had begun to arrive were processed.
   for (const count of answered) assert.ok(count <= 3, `${answered.join(', ')}`)
 })
 
-test('changes of partitions are refused to clients that know the refusal, and held up for others', async () => {
+test('partition mutations over quota are rejected for clients that support the error, and delayed for others', async () => {
   const cluster = await SimCluster.start({ nodes: 1 })
   await setQuotas(cluster, { 'client-id': 'test' }, { controller_mutation_rate: 1 })
   const client = await cluster.connect(1)
@@ -167,14 +167,14 @@ test('changes of partitions are refused to clients that know the refusal, and he
     return { errorCode: topics[0]?.errorCode, seconds: Math.round(throttleTimeMs / 1000) }
   }
   const { NONE, THROTTLING_QUOTA_EXCEEDED } = ErrorCode
-  // Eleven at once; whoever may begin may go beyond.
+  // The burst is eleven, and a request that is admitted may exceed it.
   assert.deepEqual(await create(7, 'a', 16), { errorCode: NONE, seconds: 0 })
   assert.deepEqual(await create(7, 'b', 1), { errorCode: THROTTLING_QUOTA_EXCEEDED, seconds: 5 })
   assert.deepEqual(await create(5, 'c', 3), { errorCode: NONE, seconds: 3 })
   assert.deepEqual(await create(7, 'd', 1), { errorCode: NONE, seconds: 0 })
 })
 
-test('an address that connects too often is turned away for a while', async () => {
+test('an address that connects too often is rejected for a while', async () => {
   const cluster = await SimCluster.start({ nodes: 1 })
   await setQuotas(cluster, { ip: null }, { connection_creation_rate: 2 })
   const versions = { clientSoftwareName: '', clientSoftwareVersion: '' }
@@ -188,16 +188,16 @@ test('an address that connects too often is turned away for a while', async () =
   }
   const served: boolean[] = []
   for (let i = 0; i < 25; i++) served.push(await isServed())
-  // Twenty at once, and then two a second: whoever is refused is held for half a second.
+  // The burst is twenty, then two per second. A rejected connection is held for half a second.
   assert.deepEqual(served.slice(0, 21).filter((one) => !one).length, 1)
   assert.ok(served.slice(21).some((one) => one))
 })
 
-test('connections beyond the rate of the node wait for their turn', async () => {
+test("connections above the node's creation rate are delayed", async () => {
   const config = { 'max.connection.creation.rate': '5', 'quota.window.num': '2' }
   const cluster = await SimCluster.start({ nodes: 1, config })
   await cluster.pass(5_000)
-  // Five are served at once. Who is gone before its turn takes none.
+  // Five are served immediately. A connection that closes while it waits uses no quota.
   for (let i = 0; i < 30; i++) (await cluster.connect(1)).close()
   const answeredMs: number[] = []
   const sinceMs = cluster.simulation.nowMs
@@ -211,9 +211,9 @@ test('connections beyond the rate of the node wait for their turn', async () => 
   assert.ok(Math.abs(answeredMs[19]! - 4_000) < 200, answeredMs.join(' '))
 })
 
-test('two builds in one cluster: quotas come with the formats that take them, and then hold on every node', async () => {
+test('in a mixed-version cluster, quotas need their feature level, and then apply on every node', async () => {
   const cluster = SimCluster.off({ nodes: 3, config: { 'chronik.upgrade.delay.ms': '-1' } })
-  // It knows delegation tokens, and no quotas.
+  // This build supports delegation tokens, but not quotas.
   cluster.levels.set(2, { min: 1, max: 4 })
   await cluster.boot(1, 2, 3)
   const entity = { 'client-id': 'test' }

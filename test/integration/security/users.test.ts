@@ -1,4 +1,4 @@
-// Users in a cluster: every node knows them, the first one is made once, and before the formats that they take nobody is lost.
+// Tests users in a cluster: every node knows them, the first user is created once, and it is not lost below its feature level.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -47,7 +47,7 @@ class World {
     this.nodes.clear()
   }
 
-  /** As a client of one node. */
+  /** Runs `action` as an authenticated client of one node. */
   async as<T>(id: number, login: ClientLogin, action: (cluster: Cluster) => Promise<T>): Promise<T> {
     const cluster = new Cluster(this.client, {
       bootstrap: [{ host: `node-${id}`, port: 9092 }],
@@ -67,7 +67,7 @@ const mechanism = 'SCRAM-SHA-512'
 const admin: ClientLogin = { mechanism, user: 'admin', password: 'first' }
 const names = async (cluster: Cluster): Promise<string[]> => (await listUsers(cluster)).map(({ name }) => name)
 
-test('who is made at one node logs in at every other; the first user is not made again', async () => {
+test('a user created on one node can authenticate on every other, and the first user is not recreated', async () => {
   const world = new World()
   await world.boot()
   for (const id of IDS) assert.deepEqual(await world.as(id, admin, names), ['admin'])
@@ -115,7 +115,7 @@ test('a failed authentication is audited, with the name only if it is that of a 
   await world.stop()
 })
 
-test('a delegation token that was made at one node lets in at every other', async () => {
+test('a delegation token created on one node authenticates on every other', async () => {
   const world = new World()
   await world.boot({ config: { 'delegation.token.secret.key': 'k' } })
   const made = await world.as(1, admin, async (cluster) => {
@@ -132,7 +132,7 @@ test('a delegation token that was made at one node lets in at every other', asyn
   await world.stop()
 })
 
-test('in a cluster of an older level the first user waits for the one that knows users', async () => {
+test('below the feature level for users, the first user is created once the level rises', async () => {
   const world = new World()
   await world.boot({ levels: { min: 1, max: 1 } })
   await assert.rejects(world.as(1, admin, names), /Authentication failed/)
@@ -143,7 +143,7 @@ test('in a cluster of an older level the first user waits for the one that knows
   await world.stop()
 })
 
-test('who does not log in is not kept, whatever else it sends', async () => {
+test('a client that does not authenticate is disconnected, whatever else it sends', async () => {
   const world = new World()
   await world.boot()
   const { network, timers } = world.client
@@ -153,7 +153,7 @@ test('who does not log in is not kept, whatever else it sends', async () => {
   const ask = (): void => {
     const request = { clientSoftwareName: '', clientSoftwareVersion: '' }
     const answered = client.send(APIS.ApiVersions, 0, request)
-    // It fails once the connection has ended.
+    // The request fails once the connection is closed.
     answered.then(
       () => timers.after(5_000, ask),
       () => undefined,
@@ -167,7 +167,7 @@ test('who does not log in is not kept, whatever else it sends', async () => {
   await world.stop()
 })
 
-test('who is refused can read why before the connection ends', async () => {
+test('a rejected client can read the reason before the connection closes', async () => {
   const world = new World()
   await world.boot()
   const { simulation, client } = world

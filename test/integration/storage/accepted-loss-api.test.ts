@@ -1,5 +1,5 @@
-// Two of three real disks are lost, and every process has ended: loss is accepted over HTTP, at a node that can't serve before
-// (decision 0023). The node knows no rules and no users by then, so it is a superuser's token that gets the operator in.
+// Tests accepting data loss over HTTP, on a node that cannot serve yet, after two of three real disks are lost and every process has
+// exited (decision 0023). The node has loaded neither ACLs nor users, so the operator authenticates with the superuser token.
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -22,7 +22,7 @@ let isDone = false
 after(async () => {
   await stop()
   rmSync(root, { recursive: true })
-  // Where the test failed, some nodes may still wait to be started, and would keep the process.
+  // After a failure, nodes that are still starting would keep the process alive.
   if (!isDone) setTimeout(() => process.exit(1), 1_000)
 })
 
@@ -57,7 +57,7 @@ async function valuesOf(): Promise<unknown[]> {
   return records.map(({ value }) => (value !== null && 'text' in value ? value.text : value))
 }
 
-/** A leader may still be elected. */
+/** Allows for a leader election that is still in progress. */
 async function produce(value: string): Promise<void> {
   for (let tries = 0; tries < 50; tries++, await pause()) {
     const { partitionsDetail } = await api.call('topic', { params })
@@ -66,7 +66,7 @@ async function produce(value: string): Promise<void> {
   await api.call('produce', { params, body: { value } })
 }
 
-test('the node that is whole waits, says what is left, and everything goes on from there', async () => {
+test('the intact node waits and reports what is left, and the cluster continues from its data', async () => {
   await Promise.all(IDS.map(start))
   await api.call('createTopic', { body: { name: 'orders', partitions: 1 } })
   for (const value of ['a', 'b']) await produce(value)
@@ -88,7 +88,7 @@ test('the node that is whole waits, says what is left, and everything goes on fr
   assert.equal((await api.refused('cluster')).code, 'NOT_READY')
   assert.equal((await new ApiCaller(address).refused('losses')).code, 'UNAUTHORIZED')
   for (let tries = 0; tries < 150; tries++, await pause()) {
-    // Refused while the controller is yet to be heard of.
+    // The request is rejected until the node has heard from the controller.
     const found = await api.call('losses').catch(() => undefined)
     if (found === undefined) continue
     const { newDisks, partitions } = found

@@ -1,4 +1,4 @@
-// Most disks of a cluster are lost: an operator accepts that, and it goes on with what is left (decision 0023).
+// Tests that after most disks are lost, an operator accepts the loss and the cluster continues with the remaining data (decision 0023).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -22,7 +22,7 @@ async function values(cluster: SimCluster, topic = 't'): Promise<string> {
   return (await cluster.settle(fetchValues(client, topic, 0))).join(' ')
 }
 
-test('two of three disks are lost: what the third holds is kept, and all goes on', async () => {
+test("after two of three disks are lost, the third's data is kept and the cluster continues", async () => {
   const lines: string[] = []
   const cluster = await SimCluster.start({ log: (line) => lines.push(line) })
   await cluster.create('t', { assignments: ALL })
@@ -46,7 +46,7 @@ test('two of three disks are lost: what the third holds is kept, and all goes on
   assert.equal(await values(cluster), '0:a 1:b 2:c 3:d 4:e')
 })
 
-test('one of two disks is lost: nobody can vouch, and the other goes on with what it holds', async () => {
+test('after one of two disks is lost, no majority can confirm its data, and the other continues with its own', async () => {
   const cluster = await SimCluster.start({ nodes: 2 })
   await cluster.create('t', { assignments: [[2, 1]] })
   await write(cluster, 'a')
@@ -113,7 +113,7 @@ test('a learner that became the only metadata voter lets the founder be removed'
   await cluster.until('removed', () => cluster.node(2).admin.view().nodes.length === 1)
 })
 
-test('accepted twice at once, and with nodes that lose their power meanwhile: nothing of the whole replica goes', async () => {
+test('accepting twice concurrently, with power cuts meanwhile, loses nothing of the intact replica', async () => {
   const seeds = process.env['EXHAUSTIVE_TESTS'] === undefined ? 2 : 12
   for (let seed = 1; seed <= seeds; seed++) {
     const cluster = await SimCluster.start({ seed })
@@ -139,7 +139,7 @@ test('accepted twice at once, and with nodes that lose their power meanwhile: no
       }
       await cluster.pass(chance.below(1_500))
       const id = 1 + chance.below(3)
-      // Node 1 is asked: it stays up until the others serve.
+      // Node 1 gets the requests, so it stays up until the others serve.
       if (id === 1 && cluster.up.length < 3) continue
       cluster.kill(id)
       cluster.host(id).powerCut()
@@ -154,7 +154,7 @@ test('accepted twice at once, and with nodes that lose their power meanwhile: no
   }
 })
 
-test('of five nodes two lost their disks: what had most of its replicas there is accepted, once each of them answers', async () => {
+test('after two of five disks are lost, partitions that lost a majority are accepted once every replica responds', async () => {
   const cluster = await SimCluster.start({ nodes: 5 })
   const placed = { t: [1, 2, 3], pair: [1, 4], only: [2], whole: [3, 4, 5], most: [1, 3, 4] }
   const topics = Object.keys(placed)

@@ -1,4 +1,4 @@
-// A node comes back under another registration while the disks of all others are full.
+// Tests a node that restarts with a changed registration while all other disks are full.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -6,7 +6,7 @@ import { batchOf, produce } from '../../../src/broker/testing/requests.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
-test('a node whose registration changed waits for a controller with room, and then starts', async () => {
+test('a node whose registration changed waits for a controller with disk space, and then starts', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: [[1], [2]] })
   await cluster.stop(3)

@@ -58,7 +58,7 @@ for (const restarts of [false, true]) {
     const operator = operatorOf(cluster)
     for (const remedy of REMEDIES) {
       await cluster.settle(operator.fill(), 120_000)
-      // The node that is full first goes on as a follower, into half of its reserve, until a second one is full.
+      // The first node to fill up continues as a follower, using up to half of its reserve, until a second node is full.
       const [least, second] = hosts.map(({ files }) => files.freeBytes / RESERVE).toSorted((a, b) => a - b)
       assert.ok(least! > 0.45 && second! > 0.75, `${least} and ${second} of the reserve are free`)
       if (restarts) {

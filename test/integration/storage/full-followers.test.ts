@@ -1,5 +1,5 @@
-// Most replicas of a partition have no room, so that the end of its log can't be committed: what is past retention goes all the same, or
-// they would never have room again. Nor is the retention of other partitions kept back.
+// Tests retention when most replicas of a partition have full disks, so that the log's tail cannot be committed. Expired data must
+// still be deleted, or the disks would stay full. Retention of other partitions must not be blocked either.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -11,7 +11,7 @@ const MIB = 1024 * 1024
 const LARGE = 'x'.repeat(500_000)
 const CHECK_MS = 20_000
 
-test('retention gives full followers room, and goes on for other partitions', async () => {
+test('retention frees space on full followers, and continues for other partitions', async () => {
   const cluster = await SimCluster.start({ config: { 'log.retention.check.interval.ms': String(CHECK_MS) } })
   const configs = { 'segment.bytes': String(MIB), 'retention.bytes': String(2 * MIB) }
   await cluster.create('full', { assignments: [[1, 2, 3]], configs })

@@ -1,4 +1,4 @@
-// A replica that deletion passed by is installed with what its state machine must know of the records that are gone (law R10).
+// Tests that a replica which fell behind the log start offset gets a snapshot with the state of the deleted records (law R10).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -35,7 +35,7 @@ function snapshotsOf(cluster: SimCluster, node: number, which: RegExp) {
     .filter(({ path }) => which.test(path))
 }
 
-/** Every one of them that the node has. */
+/** Corrupts all of the node's matching snapshots. */
 function harmSnapshots(cluster: SimCluster, node: number, which = TOPIC_SNAPSHOT): void {
   const snapshots = snapshotsOf(cluster, node, which)
   assert.ok(snapshots.length > 0)
@@ -53,7 +53,7 @@ async function send(cluster: SimCluster, node: number, sequence: number): Promis
   return answer.baseOffset
 }
 
-/** Node 3 is away while the sequences are written and those below `to` deleted; returns who led meanwhile. */
+/** Writes the sequences and deletes those below `to` while node 3 is down. Returns the leader during that time. */
 async function passBy(cluster: SimCluster, sequences: number, to: number): Promise<number> {
   cluster.kill(3)
   await cluster.until('another leads', () => (cluster.leaderOf('t') ?? 3) !== 3)
@@ -65,11 +65,11 @@ async function passBy(cluster: SimCluster, sequences: number, to: number): Promi
 
 async function comesBack(cluster: SimCluster): Promise<void> {
   await cluster.boot(3)
-  // Every ten seconds somebody looks whose turn it is.
+  // Preferred leaders are checked every ten seconds.
   await cluster.until('it leads', () => cluster.leaderOf('t') === 3, 21_000)
 }
 
-test('a retry of what was deleted is known to a replica that was away when it was written and deleted', async () => {
+test('a retry of a deleted batch is deduplicated by a replica that was down when it was written and deleted', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: ALL })
   await passBy(cluster, 2, 2)
@@ -77,7 +77,7 @@ test('a retry of what was deleted is known to a replica that was away when it wa
   assert.equal(await send(cluster, 3, 1), 1)
   assert.equal(await send(cluster, 3, 0), 0)
   assert.equal(await send(cluster, 3, 2), 2)
-  // Not even after the power went everywhere.
+  // The same holds after a power cut on every node.
   for (const id of cluster.ids) cluster.host(id).powerCut('lose')
   await cluster.boot(...cluster.ids)
   await cluster.until('it is led', () => cluster.leaderOf('t') !== undefined)
@@ -86,7 +86,7 @@ test('a retry of what was deleted is known to a replica that was away when it wa
   assert.equal(await send(cluster, leader, 2), 2)
 })
 
-test('a snapshot that is further than the log start waits for the log, and comes to count through crashes', async () => {
+test('a snapshot ahead of the log start waits for the log, and takes effect despite crashes', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: ALL })
   await passBy(cluster, 4, 1)
@@ -98,7 +98,7 @@ test('a snapshot that is further than the log start waits for the log, and comes
   assert.equal(await send(cluster, 3, 4), 4)
 })
 
-test("a damaged snapshot is replaced by the leader's, and who has lost it does not lead before", async () => {
+test("a damaged snapshot is replaced by the leader's, and the replica does not lead until then", async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: ALL })
   await cluster.until('it is led', () => cluster.leaderOf('t') === 3)
@@ -112,7 +112,7 @@ test("a damaged snapshot is replaced by the leader's, and who has lost it does n
   assert.equal(await send(cluster, 3, 2), 2)
 })
 
-test('a leader whose snapshot on disk is damaged writes another before it installs anyone', async () => {
+test('a leader whose snapshot is damaged writes a new one before it sends one to a follower', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: ALL })
   const leader = await passBy(cluster, 2, 2)
@@ -153,7 +153,7 @@ async function retentionOn(cluster: SimCluster, node: number): Promise<string | 
   return answer.results[0]?.configs[0]?.value ?? null
 }
 
-test("the metadata log is kept from the older of two snapshots on; who was away begins with the leader's", async () => {
+test("the metadata log is kept from the older of two snapshots, and a lagging node starts from the leader's", async () => {
   const config = { 'chronik.metadata.snapshot.records': '5' }
   const cluster = await SimCluster.start({ config })
   await cluster.create('t', { assignments: ALL })
@@ -165,7 +165,7 @@ test("the metadata log is kept from the older of two snapshots on; who was away 
   await cluster.boot(3)
   assert.equal(await retentionOn(cluster, 3), '1000040')
   assert.ok(metadataSnapshots(cluster, 3).at(-1)! >= older!)
-  // Each start begins with the newest that checks; without one, with the leader's.
+  // Each start uses the newest valid snapshot, or the leader's if there is none.
   for (const id of cluster.ids) cluster.host(id).powerCut('lose')
   harmSnapshots(cluster, 3, METADATA_SNAPSHOT)
   await cluster.boot(...cluster.ids)

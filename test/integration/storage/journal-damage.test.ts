@@ -1,4 +1,4 @@
-// A node whose journal is damaged comes back, where others can vouch for what it has forgotten (law R5).
+// Tests that a node with a damaged journal recovers if other nodes can confirm the data that it lost (law R5).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,7 +8,7 @@ import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const ALL = [[1, 2, 3]]
 
-/** While the node is down; another process has its disk. */
+/** Damages the file from another process while the node is down. */
 async function damage(cluster: SimCluster, id: number, what: 'journal' | 'checkpoint') {
   const { disk } = cluster.host(id).boot()
   if (what === 'journal') await cluster.settle(damageJournal(disk, '/data', 0.5))
@@ -17,7 +17,7 @@ async function damage(cluster: SimCluster, id: number, what: 'journal' | 'checkp
 }
 
 for (const what of ['journal', 'checkpoint'] as const) {
-  test(`its ${what} is damaged: it begins anew, heals, and then the loss of another node is survived`, async () => {
+  test(`a node with a damaged ${what} resets and recovers, and the cluster then survives another node's loss`, async () => {
     const lines: string[] = []
     const cluster = await SimCluster.start({ log: (line) => lines.push(line) })
     await cluster.create('t', { assignments: ALL })
@@ -40,14 +40,14 @@ for (const what of ['journal', 'checkpoint'] as const) {
       held,
       [...said, 'f'].map((value, offset) => `${offset}:${value}`),
     )
-    // It is an ordinary node again.
+    // The recovered node is an ordinary node again.
     cluster.kill(3)
     await cluster.boot(1, 3)
     await cluster.settle(produce(await cluster.connect(cluster.partition(3, 't').leader!), 't', batchOf(['g'])))
   })
 }
 
-test('a cluster of two nodes, and the only replica of a topic: refused, with what to do', async () => {
+test("recovery is refused, with advice, in a two-node cluster and for a topic's only replica", async () => {
   const two = await SimCluster.start({ nodes: 2 })
   two.kill(2)
   await damage(two, 2, 'journal')
@@ -73,7 +73,7 @@ test('nodes that lost their journals form no new cluster among themselves', asyn
   assert.equal(served, false)
 })
 
-test('killed at any time while it begins anew, it is a suspect all the same', async () => {
+test('a node that is killed at any point during its reset is still suspect', async () => {
   for (const afterMs of [1, 4, 10, 30]) {
     const lines: string[] = []
     const cluster = await SimCluster.start({ log: (line) => lines.push(line), seed: afterMs })
@@ -82,7 +82,7 @@ test('killed at any time while it begins anew, it is a suspect all the same', as
     await cluster.settle(produce(client, 't', batchOf(['a'])))
     cluster.kill(3)
     await damage(cluster, 3, 'journal')
-    // The power fails before it is up: whether it had failed or only begun is no matter.
+    // The power fails before the node is up, so the outcome of this start does not matter.
     cluster.begin(3).catch(() => undefined)
     await cluster.pass(afterMs)
     cluster.host(3).powerCut()
@@ -105,11 +105,11 @@ test('a group of two voters stays suspect, and the status and the log say so', a
   assert.ok((suspects()?.replicas ?? 0) > 0)
   await cluster.until('all others are whole', () => suspects()?.replicas === 1, 20_000)
   assert.deepEqual(suspects(), { replicas: 1, stuck: 1 })
-  // The log hears of it at the node's next look at its suspects.
+  // The message is logged at the node's next check of its suspect replicas.
   const isSaid = () => lines.some((line) => line.includes('fewer than three replicas cannot recover'))
   await cluster.until('the log says so', isSaid, 2_500)
   assert.equal(cluster.node(1).admin.view().suspects, undefined)
-  // What it creates from now on is new, and whole.
+  // Replicas that the node creates from now on are not suspect.
   await cluster.create('after', { assignments: ALL })
   await cluster.pass(2_500)
   assert.deepEqual(suspects(), { replicas: 1, stuck: 1 })

@@ -1,4 +1,4 @@
-// What clients are told in a cluster that has lost a leader, a majority, or a partition's only replica: clearly, and in time.
+// Tests that clients get clear and timely errors when a cluster loses a leader, a majority or a partition's only replica.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -24,7 +24,7 @@ async function metadataOf(cluster: SimCluster, client: RawClient, name: string) 
   return topic
 }
 
-test('a follower names the leader, and where it is', async () => {
+test("a follower returns the leader's id and address", async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: ALL })
   const client = await cluster.connect(2)
@@ -45,7 +45,7 @@ test('a follower names the leader, and where it is', async () => {
   assert.equal(fetched.nodeEndpoints[0]?.host, 'node-1')
 })
 
-test('epochs that a client believes in are compared on the leader', async () => {
+test("the leader validates the client's leader epoch", async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: ALL })
   const client = await cluster.connect(1)
@@ -72,7 +72,7 @@ test('epochs that a client believes in are compared on the leader', async () => 
   assert.deepEqual(await errors(leaderEpoch + 1), [UNKNOWN_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH])
 })
 
-test('who asks while a leader is being elected hears of the new one', async () => {
+test('a client that asks during an election learns the new leader', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: ALL })
   const client = await cluster.connect(2)
@@ -85,7 +85,7 @@ test('who asks while a leader is being elected hears of the new one', async () =
   assert.ok(cluster.simulation.nowMs - sinceMs < 200)
 })
 
-test('without a majority: who waits hears within 2 s that it is not known, who comes later that nobody leads', async () => {
+test('without a majority, waiting requests get an unknown outcome within 2 s, and later ones get no leader', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: ALL })
   const client = await cluster.connect(1)
@@ -115,12 +115,12 @@ test('without a majority: who waits hears within 2 s that it is not known, who c
   const leader = await cluster.connect(cluster.leaderOf('t')!)
   const whole = await cluster.settle(produce(leader, 't', batchOf(['d'])))
   assert.equal(whole.errorCode, 0)
-  // What nobody knew of may have survived, once, where it was.
+  // A record with an unknown outcome may have survived, once and at its original position.
   const values = await cluster.settle(fetchValues(leader, 't', 0))
   assert.ok(['0:a 1:d', '0:a 1:b 2:d'].includes(values.join(' ')), values.join(' '))
 })
 
-test('min.insync.replicas refuses acks=all before anything is written, and no other', async () => {
+test('min.insync.replicas rejects only acks=all, before anything is written', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: ALL, configs: { 'min.insync.replicas': '3' } })
   const client = await cluster.connect(1)
@@ -152,7 +152,7 @@ test('with min.insync.replicas above a majority, acks=all waits for all of them'
   assert.ok(cluster.simulation.nowMs - sinceMs >= 700)
 })
 
-test('a partition whose only replica is down is unavailable, not gone, and whole when its node returns', async () => {
+test('a partition whose only replica is down is unavailable, not deleted, and intact when its node returns', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('single', { assignments: [[3]] })
   const before = await cluster.connect(3)
@@ -175,7 +175,7 @@ test('a partition whose only replica is down is unavailable, not gone, and whole
   assert.deepEqual(await cluster.settle(fetchValues(after, 'single', 0)), ['0:a', '1:c'])
 })
 
-test('a topic that was just created has a leader in a moment', async () => {
+test('a new topic gets a leader quickly', async () => {
   const cluster = await SimCluster.start()
   const client = await cluster.connect(2)
   const sinceMs = cluster.simulation.nowMs

@@ -1,5 +1,5 @@
-// A node whose disk was lost comes back with an empty one, where an operator says so and others can vouch for what it has
-// forgotten (laws R5, R6).
+// Tests that a node whose disk was lost rejoins with an empty one, if an operator allows it and other nodes can confirm the data that
+// it lost (laws R5, R6).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -27,13 +27,13 @@ async function write(cluster: SimCluster, value: string): Promise<void> {
   await cluster.writeEach('t', [value])
 }
 
-/** The node ends, and has an empty disk from then on. */
+/** Stops the node and wipes its disk. */
 function lose(cluster: SimCluster, id: number): void {
   cluster.kill(id)
   cluster.host(id).wipe()
 }
 
-/** What the refusal of an empty directory says to do. */
+/** Returns the directory id that the error for an empty directory says to pass. */
 async function nameOfLost(cluster: SimCluster, id: number): Promise<string> {
   const why = await cluster.refusal(id)
   cluster.kill(id)
@@ -47,7 +47,7 @@ const healedAt = (cluster: SimCluster, id: number) =>
 
 const healed = (cluster: SimCluster) => healedAt(cluster, 3)
 
-test('a lost disk is replaced once the operator names it; then the loss of another node is survived', async () => {
+test("a lost disk is replaced once the operator names it, and the cluster then survives another node's loss", async () => {
   const { cluster } = await prepared()
   lose(cluster, 3)
   const lost = await nameOfLost(cluster, 3)
@@ -59,13 +59,13 @@ test('a lost disk is replaced once the operator names it; then the loss of anoth
   await write(cluster, 'c')
   const client = await cluster.connect(cluster.leaderOf('t')!)
   assert.deepEqual(await cluster.settle(fetchValues(client, 't', 0)), ['0:a', '1:b', '2:c'])
-  // Started like that again, it is an ordinary node.
+  // After a restart with the same options, the node is an ordinary member.
   cluster.kill(3)
   await cluster.boot(1, 3)
   await write(cluster, 'd')
 })
 
-test('the same words do not replace the next disk as well; its own name does', async () => {
+test("the same --lost-directory value does not replace the next disk, but that disk's own id does", async () => {
   const { cluster } = await prepared()
   for (const generation of [0, 1]) {
     lose(cluster, 3)
@@ -79,7 +79,7 @@ test('the same words do not replace the next disk as well; its own name does', a
   await write(cluster, 'b')
 })
 
-test('the old disk, should it turn up again, takes no part and ends its process', async () => {
+test('if the old disk reappears, it takes no part and its process exits', async () => {
   const { cluster } = await prepared()
   cluster.kill(3)
   const old = cluster.host(3).files.takeOut()
@@ -92,7 +92,7 @@ test('the old disk, should it turn up again, takes no part and ends its process'
   const { fatals } = cluster.host(3)
   await cluster.until('it ends', () => fatals.length > 0, 5_000)
   assert.match(fatals.join(), /declared lost and replaced by another directory .* must not be used again/)
-  // One more goes, and nobody counts the old disk in its place.
+  // Stop another node. The old disk must not count towards the majority in its place.
   cluster.kill(3)
   cluster.kill(2)
   cluster.begin(3).catch(() => undefined)
@@ -100,7 +100,7 @@ test('the old disk, should it turn up again, takes no part and ends its process'
   assert.equal(cluster.partition(1, 't').isr.length, 1)
 })
 
-test('while a second disk is lost, and while a node is away, a new one waits, and says for what', async () => {
+test('a new disk waits, and reports why, while a second disk is lost or a node is down', async () => {
   const { cluster, lines } = await prepared()
   for (const id of [2, 3]) {
     lose(cluster, id)
@@ -112,7 +112,7 @@ test('while a second disk is lost, and while a node is away, a new one waits, an
   assert.ok(lines.some((line) => line.includes('only 1 of 3 is')))
 })
 
-test('killed or cut at any time while it takes the place, it is a suspect all the same', async () => {
+test('a node that is killed or loses power at any point during the replacement is still suspect', async () => {
   for (const afterMs of [20, 60, 100, 140, 180, 300]) {
     const { cluster } = await prepared(afterMs)
     lose(cluster, 3)
@@ -125,7 +125,7 @@ test('killed or cut at any time while it takes the place, it is a suspect all th
   }
 })
 
-test('in a cluster of two nobody can vouch', async () => {
+test('in a two-node cluster, no node can confirm the lost data', async () => {
   const lines: string[] = []
   const cluster = await SimCluster.start({ nodes: 2, log: (line) => lines.push(line) })
   lose(cluster, 2)
@@ -136,7 +136,7 @@ test('in a cluster of two nobody can vouch', async () => {
   assert.ok(lines.some((line) => line.includes('only 1 of 2 is')))
 })
 
-test('whose disk is new knows which others were replaced before: the old ones count for nobody', async () => {
+test('a node with a new disk knows which disks were replaced earlier, so no node counts the old ones', async () => {
   const { cluster } = await prepared()
   cluster.kill(3)
   const old = cluster.host(3).files.takeOut()
@@ -170,7 +170,7 @@ test('two of five disks are replaced at once; then the new ones are a majority w
   }
 })
 
-test('a partition that lost most of its replicas is counted and named as one that can not be led again', async () => {
+test('a partition that lost most of its replicas is counted and reported as unable to elect a leader', async () => {
   const lines: string[] = []
   const cluster = await SimCluster.start({ nodes: 5, log: (line) => lines.push(line) })
   await cluster.create('t', { assignments: ALL })

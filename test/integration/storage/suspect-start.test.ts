@@ -1,4 +1,4 @@
-// What happens around a node that begins anew as a suspect, before it is whole (law R5).
+// Tests a node that has reset as suspect and has not recovered yet (law R5).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -6,7 +6,7 @@ import { damageJournal } from '../../../src/storage/recovery/damage-journal.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
-/** The journal of node 3 is damaged, and it is down. */
+/** Returns a cluster in which node 3 is down and has a damaged journal. */
 async function damaged(): Promise<SimCluster> {
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: [[1, 2, 3]] })
@@ -17,7 +17,7 @@ async function damaged(): Promise<SimCluster> {
   return cluster
 }
 
-test('no new partition is left to suspects alone, which could never lead it', async () => {
+test('no new partition is placed only on suspect nodes, which could never lead it', async () => {
   const cluster = await damaged()
   cluster.begin(3).catch(() => undefined)
   for (let i = 0; cluster.up.length < 3; i++) {
@@ -25,16 +25,16 @@ test('no new partition is left to suspects alone, which could never lead it', as
     await cluster.create(`topic-${i}`, { partitions: 3, replicas: 1 })
   }
   await cluster.until('whole', () => cluster.node(3).admin.view().suspects === undefined, 20_000)
-  // It looks once a second whether all is there again, and tells the others with its next look at the disk.
+  // The node checks once a second whether it has recovered, and tells its peers at its next disk check.
   await cluster.pass(1_500)
   await cluster.create('after', { partitions: 3, replicas: 1 })
   const leaders = [0, 1, 2].map((index) => cluster.partition(1, 'after', index).leader)
   assert.deepEqual(leaders.toSorted(), [1, 2, 3])
 })
 
-test('started by itself by mistake, it says so, and is a member of its cluster all the same', async () => {
+test('a suspect node that is mistakenly started standalone reports that, and stays a member of its cluster', async () => {
   const cluster = await damaged()
-  // It finds nobody who could tell it of its cluster.
+  // No peer is available to tell the node about its cluster.
   for (const id of [1, 2]) cluster.kill(id)
   cluster.begin(3).catch(() => undefined)
   await cluster.pass(500)

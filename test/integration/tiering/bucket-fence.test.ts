@@ -1,4 +1,5 @@
-// A copy of a cluster neither writes to nor deletes from the original's bucket, and the real cluster is never fenced by its own life.
+// Tests that a copy of a cluster neither writes to nor deletes from the original's bucket, and that normal operation never fences the
+// original.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,4 @@
-// A whole cluster keeps its bucket clean: what retention, DeleteRecords, the end of tiering and the end of a topic leave there goes.
+// Tests that a cluster deletes the objects left behind by retention, DeleteRecords, disabling tiering and deleting a topic.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -10,8 +10,8 @@ import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 const BUCKET = { ...SIM_S3_CONFIGS, 'log.retention.check.interval.ms': '1000' }
 const SEGMENT_BYTES = 1_000_000
 /**
- * What nothing leads to any more goes after a minute, since somebody may be reading it. Storage may close a segment after the last record,
- * and the copier looks at a partition without new records once a minute.
+ * Unreferenced objects are deleted after a minute, because a read may still use them. Also, storage may close a segment after the
+ * last record, and the uploader checks an idle partition only once a minute.
  */
 const CLEANED_MS = 130_000
 const TIERED = {
@@ -34,7 +34,7 @@ class World {
     await this.cluster.pass(CLEANED_MS)
   }
 
-  /** Of the metrics that the partition's leader tells. */
+  /** Reads a metric from the partition's leader. */
   metric(name: string): number | undefined {
     const { metrics } = this.cluster.node(this.cluster.leaderOf('t')!)
     const family = metrics.families().find((one) => one.name === `chronik_${name}`)
@@ -42,7 +42,7 @@ class World {
     return series?.value as number | undefined
   }
 
-  /** Segments' objects in the bucket. */
+  /** The number of segment objects in the bucket. */
   get objects(): number {
     return [...this.s3.server.objects.keys()].filter((name) => name.endsWith('.log')).length
   }
@@ -59,7 +59,7 @@ class World {
   }
 }
 
-test('what retention, the end of tiering and the end of the topic leave in the bucket goes', async () => {
+test('objects left by retention, disabling tiering and deleting the topic are removed from the bucket', async () => {
   const world = new World()
   await world.begin()
   const { cluster, s3 } = world
@@ -88,7 +88,7 @@ test('what retention, the end of tiering and the end of the topic leave in the b
   )
 })
 
-test('a topic that is tiered no longer, and compacted from then on, leaves nothing in the bucket either', async () => {
+test('a topic that switches from tiering to compaction leaves nothing in the bucket either', async () => {
   const world = new World()
   await world.begin()
   await world.configure({

@@ -1,4 +1,4 @@
-// A node that is given another object store than before, or none any more, says so at its start.
+// Tests that a node whose object store was changed or removed reports that at startup.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +9,7 @@ import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 const { 'chronik.object.store': STORE, ...S3 } = SIM_S3_CONFIGS
 const TIERED = { 'remote.storage.enable': 'true', 'segment.bytes': '1000000' }
 
-test('it is told what a node lacks whose object store is another one, or none', async () => {
+test('a node reports what is missing if its object store is a different one, or absent', async () => {
   const lines: string[] = []
   const cluster = SimCluster.off({ nodes: 1, log: (line) => void lines.push(line) })
   const s3 = new SimS3(cluster.simulation)
@@ -39,7 +39,7 @@ test('it is told what a node lacks whose object store is another one, or none', 
   assert.deepEqual(await restarted({}), [false, true])
 })
 
-test('a file that its settings name and that is not there keeps a node from starting, and is named', async () => {
+test('a missing file in the object store configs fails startup, and the error names it', async () => {
   const cluster = SimCluster.off({ nodes: 1 })
   const location = { 'chronik.s3.truststore.location': '/nowhere' }
   cluster.configs.set(1, { ...S3, ...location, 'chronik.object.store': 's3://bucket' })

@@ -1,4 +1,4 @@
-// The log of a topic that was made and deleted while the node started, and is still being opened when the rest is cleared away.
+// Tests orphan cleanup of a log that is still opening, because its topic was created and deleted while the node started.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,11 +1,11 @@
-// An object store that is not the same for all nodes: what one of them has copied is not there for the others.
+// Tests nodes that have different object stores, so that one node's uploads are invisible to the others.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { fetchValues } from '../../../src/broker/testing/requests.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
-test('a replica keeps its records where its own node does not see them in the object store', async () => {
+test('a replica keeps its local records if its own node cannot see them in the object store', async () => {
   const cluster = SimCluster.off({
     config: { 'chronik.object.store': 'file:///bucket', 'log.retention.check.interval.ms': '1000' },
   })
@@ -28,7 +28,7 @@ test('a replica keeps its records where its own node does not see them in the ob
   const text = 'x'.repeat(100_000)
   for (let i = 0; i < 30; i++) await cluster.write(client, 't', [`${i}${text}`])
   await cluster.pass(60_000)
-  // For good.
+  // The leader never returns.
   cluster.kill(leader)
   await cluster.until('another leads', () => (cluster.leaderOf('t') ?? leader) !== leader)
   const reader = await cluster.connect(cluster.leaderOf('t')!)

@@ -1,4 +1,4 @@
-// An object store that loses objects: no local segment goes without proof, and what is lost is named.
+// Tests an object store that loses objects. No local segment is deleted until its upload is verified, and losses are reported.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -14,7 +14,7 @@ import {
 const recordsAt = (world: TieredWorld, offset: number): string =>
   world.objects.find((key) => new RegExp(`/0{19}${offset}-.*\\.log$`).test(key))!
 
-test('an upload that the store acknowledges and does not keep whole is repeated', async () => {
+test('an upload that the store acknowledges but does not keep intact is repeated', async () => {
   for (const kept of [undefined, 100]) {
     const world = new TieredWorld()
     const { objects } = world.s3.server

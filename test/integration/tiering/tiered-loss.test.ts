@@ -1,4 +1,4 @@
-// Two of three disks are lost, and the third had been cut off from the others for minutes: old records are still found in the bucket.
+// Tests that tiered records stay readable after two of three disks are lost and the third was partitioned from the others for minutes.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -16,7 +16,7 @@ const TIERED = {
 }
 const TEXT = ` ${'x'.repeat(100_000)}`
 
-test('what only the bucket has outlives the disks, though the metadata names a manifest that is gone', async () => {
+test('tiered records survive the loss of disks, although the metadata names a manifest that is gone', async () => {
   const cluster = SimCluster.off({ config: BUCKET })
   const s3 = new SimS3(cluster.simulation)
   const { network } = cluster.simulation
@@ -48,7 +48,7 @@ test('what only the bucket has outlives the disks, though the metadata names a m
   await cluster.settle(both, 30_000)
   const isWhole = (id: number) => cluster.node(id).admin.view().suspects === undefined
   await cluster.until('all are whole', () => isWhole(2) && isWhole(3), 30_000)
-  // It has the old manifest in memory.
+  // Node 1 has the old manifest in memory.
   cluster.kill(1)
   await cluster.boot(1)
   await cluster.until('one leads', () => cluster.leaderOf('t') !== undefined, 20_000)

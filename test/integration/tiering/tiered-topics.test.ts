@@ -1,4 +1,4 @@
-// Topics whose old records are in the bucket, on a whole cluster: they leave the disks, and readers find them all the same.
+// Tests tiered topics on a full cluster: old records leave the local disks and stay readable.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -51,7 +51,7 @@ async function readAll(cluster: SimCluster, from = 0): Promise<number[]> {
 
 const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i)
 
-/** ListOffsets -4: where this topic begins on the disk of its leader. */
+/** The topic's first offset on its leader's disk (ListOffsets timestamp -4). */
 async function localStart(cluster: SimCluster): Promise<number> {
   const client = await cluster.connect(cluster.leaderOf('t')!)
   const partitions = [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: -4 }]
@@ -77,7 +77,7 @@ test('old records leave the disks, and are read from the bucket, also when anoth
   assert.deepEqual(await readAll(cluster), range(0, 60))
 })
 
-test('while the store is down nothing goes from the disks, and clients notice nothing; then all is caught up', async () => {
+test('during a store outage, nothing leaves the disks and clients are unaffected; uploads then catch up', async () => {
   const { cluster, s3 } = await begin()
   s3.faults.isDown = true
   await write(cluster, 0, 40)
@@ -90,7 +90,7 @@ test('while the store is down nothing goes from the disks, and clients notice no
   assert.deepEqual(await readAll(cluster), range(0, 40))
 })
 
-test('what is deleted goes from the bucket', async () => {
+test('deleted records are removed from the bucket', async () => {
   const { cluster, s3 } = await begin()
   await write(cluster, 0, 40)
   await cluster.pass(30_000)

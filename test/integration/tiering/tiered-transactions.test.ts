@@ -1,4 +1,4 @@
-// Transactions whose records are in the bucket, on a whole cluster: every replica hides the aborted ones, also one that never saw them.
+// Tests transactions in tiered storage on a full cluster. Every replica hides aborted records, even one that never held them.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

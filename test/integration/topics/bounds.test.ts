@@ -1,4 +1,4 @@
-// A cluster that is as full as it may be goes on with what it has, and says which setting refuses the rest.
+// Tests that a cluster at its limits keeps working, and names the config that rejects further requests.
 
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
@@ -10,7 +10,7 @@ import { createLogger } from '../../../src/env/node/logger.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 
-/** A node with these bounds, a client of it, and how many lines of its log name a setting. */
+/** Starts a node with these limits. Returns a client, and a way to count the log lines that name a config. */
 async function full(t: TestContext, config: Readonly<Record<string, string>>) {
   const lines: string[] = []
   const env = nodeEnv({ log: { level: 'warn' } })
@@ -26,7 +26,7 @@ async function full(t: TestContext, config: Readonly<Record<string, string>>) {
   return { node, cluster, named }
 }
 
-test('groups work where no topic fits any more, and each bound is named once', async (t) => {
+test('groups work at the topic limit, and each limit is logged once', async (t) => {
   const { node, cluster, named } = await full(t, {
     'chronik.topics.max': '1',
     'chronik.partitions.max': '2',
@@ -38,7 +38,7 @@ test('groups work where no topic fits any more, and each bound is named once', a
   const commit = (id: string): Promise<void> =>
     commitOffsets(new Coordinator(cluster, id), id, [{ topic: 'only', partition: 0, offset: 0 }], NO_MEMBER, 5_000)
   await commit('first')
-  // What the cluster made for itself took no room either.
+  // Internal topics do not count towards the partition limit either.
   await api.call('addPartitions', { params: { name: 'only' }, body: { total: 2 } })
 
   for (const name of ['second', 'third']) {
@@ -53,7 +53,7 @@ test('groups work where no topic fits any more, and each bound is named once', a
   assert.equal(named('chronik.partitions.max'), 1)
 })
 
-test('a topic that a client needs and does not get is told to the operator', async (t) => {
+test('a failed automatic topic creation is logged for the operator', async (t) => {
   const { cluster, named } = await full(t, { 'chronik.topics.max': '1' })
   for (const name of ['a', 'b', 'c']) await cluster.refresh([name], { autoCreate: true })
   assert.equal(cluster.topic('b'), undefined)

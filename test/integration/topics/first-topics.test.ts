@@ -1,12 +1,12 @@
-// New topics: those that are created before all nodes have registered get all the replicas that they are to have, and each partition begins
-// with the leader that it keeps.
+// Tests that topics created before all nodes have registered get all their replicas, and that each partition starts with its
+// preferred leader.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { APIS } from '../../../src/protocol/apis.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
-/** The third node falls when the cluster has been formed and before it has registered. */
+/** The third node dies after the cluster has formed and before it has registered. */
 async function withoutThird(): Promise<SimCluster> {
   let formed = false
   const cluster = SimCluster.off({
@@ -21,7 +21,7 @@ async function withoutThird(): Promise<SimCluster> {
   return cluster
 }
 
-test('a node that fell before it registered counts for the replicas of new topics', async () => {
+test('a node that died before it registered still gets replicas of new topics', async () => {
   const cluster = await withoutThird()
   const client = await cluster.connect(1)
   const coordinators = { keyType: 0, coordinatorKeys: ['g'] }
@@ -36,7 +36,7 @@ test('a node that fell before it registered counts for the replicas of new topic
   await cluster.until('another leads', () => (cluster.leaderOf('t') ?? 1) !== 1)
 })
 
-test('a new partition is led by its first replica from the start, though that one is slow; where it is down, by another soon', async () => {
+test('a new partition is first led by its preferred replica, even a slow one, or soon by another if it is down', async () => {
   const cluster = await SimCluster.start()
   const assignments = [[3, 1, 2]]
   for (const name of ['a', 'b', 'c']) {

@@ -1,4 +1,4 @@
-// Nodes on machines whose disks and processors are overloaded come to have leaders that last.
+// Tests that nodes with overloaded disks and CPUs eventually elect stable leaders.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -6,7 +6,7 @@ import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const PARTITIONS = 6
 
-/** All nodes are killed and come back on disks so much slower, standing still for `holdMs` between turns of `runMs`. */
+/** Kills all nodes and restarts them on slower disks, pausing each for `holdMs` after every `runMs`. */
 async function storm(options: {
   readonly seed: number
   readonly slowness: number

@@ -42,7 +42,7 @@ test('a producer never backs off while a follower and then the leader move, and 
   assert.deepEqual(await sim.settle(valuesOf(client, 't')), [...latencies.keys()].map(String))
 })
 
-test('a pause that lasts holds batches once, and then they are refused', async () => {
+test('a long pause holds batches only once, and then rejects them', async () => {
   const { sim, moves, leader } = await started()
   const [client, withoutAcks] = [await sim.connect(1), await sim.connect(1)]
   await moves.begin('t', [1, 2, 4])

@@ -16,7 +16,7 @@ import { sealBatch } from '../../../src/records/build.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const LIMITS = [2n ** 63n - 1n, 2n ** 63n - 2n, 2n ** 53n, 2n ** 53n - 1n].flatMap((one) => [one, -one - 1n])
-/** Stands in for a limit, which the encoder would refuse, until the frame is written. */
+/** A placeholder that is replaced in the encoded frame, because the encoder would reject the limit values. */
 const MARK = 0x12_3456_789a_bc
 const MARK_BYTES = Buffer.from('0000123456789abc', 'hex')
 
@@ -32,7 +32,7 @@ function* int64sIn(node: TypeNode, version: number, field?: Field): Iterable<Fie
 interface Plan {
   readonly version: number
   readonly marked: Field
-  /** By field name: what lets the request reach the code that uses the marked field. */
+  /** Field values, by name, that let the request reach the code that uses the marked field. */
   readonly given: Readonly<Record<string, unknown>>
 }
 
@@ -67,7 +67,7 @@ async function oneNode() {
   return { cluster, client, errors }
 }
 
-test('every int64 field of every request takes the limits of its type', async () => {
+test('every int64 field of every request accepts the limits of its type', async () => {
   const { cluster, client, errors } = await oneNode()
   const { topics } = await cluster.settle(client.send(APIS.Metadata, 12, { topics: [{ name: 't' }] }))
   await cluster.settle(client.send(APIS.FindCoordinator, 0, { key: 'g' }))
@@ -109,7 +109,7 @@ test('every int64 field of every request takes the limits of its type', async ()
     }
   }
   assert.ok(tried.size >= 16, [...tried].join())
-  // What was stored is read again.
+  // Restart, so that the stored values are read back.
   await cluster.stop(1)
   await cluster.boot(1)
   await cluster.pass(2_000)

@@ -1,4 +1,4 @@
-// A topic that was created anew under its name, and a coordinator that hears of it late.
+// Tests a topic that is recreated under the same name, with a coordinator that learns of it late.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -67,7 +67,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     for (const [i, given] of fc.sample(oddBatches, { seed, numRuns: 60 }).entries()) {
       const batch = foreignBatch({ ...given, baseOffset: BigInt(end) })
       retireProducerIds(batch)
-      // Storage keeps a segment's first timestamp too, so the batches take turns at being the first.
+      // Storage also records a segment's first timestamp, so each batch gets a turn at being first.
       if (i % 6 === 0) await cluster.pass(1_500)
       assert.equal(await cluster.settle(restore(client, batch)), ErrorCode.NONE)
       for (const { offset, key, value, timestampMs } of recordsOf(batch, 0)) {

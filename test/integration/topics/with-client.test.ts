@@ -1,5 +1,5 @@
-// A whole node and our own client in the simulated world: what was acknowledged survives kills and power cuts, once
-// and in order, and groups share partitions, through restarts of the node and changes of the topic.
+// Tests a full node with Chronik's own client in simulation. Acknowledged records survive kills and power cuts, once and in order,
+// and groups share partitions across node restarts and topic changes.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -54,7 +54,7 @@ function harass({ simulation, host }: World, untilMs: number): void {
     if (cut !== 1) host.kill()
     if (cut !== 0) host.powerCut()
     simulation.after(chance.between(1, 300), () => {
-      // A strike during the start ends it for good: the next one starts anew.
+      // A fault during startup ends that start. The next one begins from scratch.
       void start(host)
       simulation.after(chance.between(5, 1500), strike)
     })
@@ -186,7 +186,7 @@ test('a group reads everything at least once while members come and go and the n
   }
 })
 
-test('a group takes up partitions that are added', async () => {
+test('a group consumes partitions that are added', async () => {
   const { simulation, cluster } = await world(9)
   const members = [1, 2].map(() => new Member(cluster, { metadataMs: 500 }))
   const shared = (): number[] => members.flatMap(({ partitions }) => partitions).toSorted()

@@ -1,4 +1,4 @@
-// An accepted loss takes a coordinator's state or a share group's records: no transaction hangs, and no new record is skipped.
+// Tests accepted losses of a coordinator's state or a share group's records: no transaction hangs, and no new record is skipped.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -48,7 +48,7 @@ async function produce(cluster: SimCluster, client: Cluster, ...values: string[]
   await cluster.settle(transact(producer, { topic: 't', values, end: 'commit' }))
 }
 
-/** The workers have finished all of `t`. */
+/** Returns a cluster in which the workers have consumed all of `t`. */
 async function worked(replicas: number, config: Readonly<Record<string, string>> = {}) {
   const cluster = await SimCluster.start({ config: { ...SMALL_INTERNAL_TOPICS, ...config } })
   await cluster.create('t', { replicas })
@@ -60,7 +60,7 @@ async function worked(replicas: number, config: Readonly<Record<string, string>>
   return { cluster, client }
 }
 
-test('a share group gets the records that take the offsets of lost ones', async () => {
+test('a share group gets the new records that reuse the offsets of lost ones', async () => {
   const { cluster, client } = await worked(1)
   await lose(cluster, 't')
   await produce(cluster, client, 'c', 'd', 'e')

@@ -58,7 +58,7 @@ test('a commit that its coordinator decided reaches all partitions, although the
   }
 })
 
-test('below their feature level, transactions are refused for good and not advertised', async () => {
+test('below their feature level, transactions get a non-retriable error and are not advertised', async () => {
   const seen = async (max: number) => {
     const cluster = SimCluster.off({ nodes: 1 })
     cluster.levels.set(1, { min: Level.FIRST, max })

@@ -1,4 +1,4 @@
-// Our own transactional producer against a simulated node: what it says of each outcome is what consumers find.
+// Tests Chronik's transactional producer against a simulated node: each outcome that it reports matches what consumers see.
 
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
@@ -44,7 +44,7 @@ for (const protocol of [1, 2] as const) {
     await cluster.settle(producer.flush())
   }
 
-  test(`version ${protocol}: a producer goes on after an abort, a split batch and an abortable failure`, async () => {
+  test(`version ${protocol}: a producer continues after an abort, a split batch and an abortable failure`, async () => {
     const topic = `goes-on-${protocol}`
     await cluster.create(topic, { configs: { 'max.message.bytes': '1000' } })
     const producer = await started(topic)
@@ -65,7 +65,7 @@ for (const protocol of [1, 2] as const) {
     assert.equal((await cluster.settle(fetched))[0]?.offset, 1)
   })
 
-  test(`version ${protocol}: a fenced commit and an unknown one are told apart`, async () => {
+  test(`version ${protocol}: a fenced commit is distinguished from one with an unknown outcome`, async () => {
     const topic = `fenced-${protocol}`
     await cluster.create(topic)
     const zombie = await started(topic)

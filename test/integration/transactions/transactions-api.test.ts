@@ -73,14 +73,14 @@ async function metric(name: string, group: string): Promise<number> {
   return Number(new RegExp(`^${name}\\{group="${group}",.*\\} (\\d+)$`, 'm').exec(body)?.[1])
 }
 
-test('asking about transactions does not create their topic', async () => {
+test('querying transactions does not create the transaction state topic', async () => {
   assert.equal((await api.call('transactions')).total, 0)
   const { status } = await api.refused('transaction', { params: { transactionalId: 'none' } })
   assert.equal(status, 404)
   assert.equal(node.admin.partitionCount('__transaction_state'), 0)
 })
 
-test('the transaction that holds back a partition is found, and aborted only as it was shown', async () => {
+test('the transaction that holds back a partition is found, and is aborted only if it is still the same one', async () => {
   const transactionalId = '<b>a/b?é'
   const params = { transactionalId }
   await transact('done', 'held', ['commit'])

@@ -1,4 +1,4 @@
-// Container images as containerd takes them: an archive in the layout of the Open Container Initiative, made of a directory.
+// Packs a directory as an OCI image archive that containerd can import.
 
 import { createHash } from 'node:crypto'
 import { createReadStream, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
@@ -6,7 +6,7 @@ import { mkdir, rename } from 'node:fs/promises'
 import path from 'node:path'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 
-/** How a container is started where the pod does not say otherwise; named as in the specification of images. */
+/** The container defaults that a pod can override, with the field names of the OCI image specification. */
 export interface ImageConfig {
   readonly Entrypoint?: readonly string[]
   readonly Cmd?: readonly string[]
@@ -19,7 +19,7 @@ export interface ImageConfig {
 }
 
 export interface ImageParts {
-  /** As pods name it. */
+  /** The image name that pods refer to. */
   readonly name: string
   /** The root file system, with its owners and modes. */
   readonly directory: string
@@ -72,7 +72,7 @@ export async function writeImageArchive(image: ImageParts, file: string): Promis
   }
 }
 
-/** An image without a registry is one of Docker's, as every container engine understands it. */
+/** Expands an image name as container engines do: the registry defaults to docker.io and the tag to `latest`. */
 export function fullName(name: string): string {
   const [first = '', ...rest] = name.split('/')
   const hasRegistry = rest.length > 0 && (/[.:]/.test(first) || first === 'localhost')

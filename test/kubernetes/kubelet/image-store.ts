@@ -1,4 +1,4 @@
-// What containerd keeps of images, made once for each set of them: a machine begins with links to it, so that it has them at once.
+// Builds containerd's image store once per set of images. Machines start with hard links to it, which avoids an import.
 
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -13,7 +13,7 @@ const cache = cachePath('kubernetes/stores')
 const startLimitMs = 30_000
 const importLimitMs = 300_000
 
-/** The directory of the store. `archives` are as image-archive.ts writes them; what is in one never changes. */
+/** Builds the store unless it is cached, and returns its directory. `archives` come from image-archive.ts and are immutable. */
 export async function imageStore(archives: readonly string[]): Promise<string> {
   const all = [containerPrograms.pauseArchive, ...archives]
   const name = createHash('sha256').update(all.join('\n')).digest('hex').slice(0, 12)
@@ -30,7 +30,7 @@ export async function imageStore(archives: readonly string[]): Promise<string> {
   return store
 }
 
-/** Gives a machine its own: whatever containerd changes is copied, the images are links where that is possible. */
+/** Clones the store for one machine. containerd's databases are copied, and the images are hard-linked where possible. */
 export async function beginWith(store: string, root: string): Promise<void> {
   const databases = ['io.containerd.metadata.v1.bolt', 'io.containerd.snapshotter.v1.overlayfs']
   const linked = await run('cp', ['-al', store, root])
@@ -47,7 +47,7 @@ export async function beginWith(store: string, root: string): Promise<void> {
   }
 }
 
-/** By a containerd of its own, which sees no network and is gone afterwards. */
+/** Imports the archives with a temporary containerd that has no network. */
 async function fill(staging: string, archives: readonly string[]): Promise<void> {
   const socket = path.join(staging, 'socket')
   const config = path.join(staging, 'config.toml')

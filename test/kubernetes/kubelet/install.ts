@@ -1,5 +1,5 @@
-// Brings what a machine runs beside its kubelet: containerd, crun, and what every pod needs. They are Debian's packages, unpacked beside
-// the other programs and never installed, so that nothing begins to run on the machine that runs the tests.
+// Provides the programs that a kubelet needs: containerd, crun, the pause program and CNI plugins. Their Debian packages are only
+// unpacked into the cache, never installed, so that no service starts on the host.
 
 import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -15,16 +15,16 @@ const directory = cachePath('kubernetes/containers')
 export const pauseImage = 'localhost/pause:1'
 
 export const containerPrograms = {
-  /** `runc` comes first there, and is crun, which can leave control groups alone: they belong to whoever runs the tests. */
+  /** PATH entries in which `runc` is really crun, because crun can leave the host's cgroups untouched. */
   path: [path.join(directory, 'bin'), path.join(directory, 'usr/bin')],
-  /** The standard plugin for the one network that every pod has. */
+  /** The standard CNI plugin for a pod's loopback interface. */
   loopbackPlugin: path.join(directory, 'usr/lib/cni/loopback'),
   ctr: path.join(directory, 'usr/bin/ctr'),
-  /** An archive (image-archive.ts) of what the first container of each pod runs: nothing, for as long as the pod lives. */
+  /** The image archive (image-archive.ts) of the pause container, which idles for the lifetime of each pod. */
   pauseArchive: path.join(directory, 'pause.tar'),
 } as const
 
-/** Returns undefined when everything is there, else why it can't be. Complete or not at all. */
+/** Installs the programs atomically. Returns undefined on success, or the reason for the failure. */
 export function installContainerPrograms(): Promise<string | undefined> {
   return whyFailed(createOnce(directory, unpack))
 }

@@ -1,5 +1,5 @@
-// A machine of the test world that runs pods as real ones do: with Kubernetes' own kubelet and containerd, in a network, a tree of
-// processes and a table of mounts of its own. So whatever a pod's manifest says is done by the program that will do it for users.
+// A test machine that runs pods with the real kubelet and containerd, in its own network, PID and mount namespaces. Pod manifests are
+// therefore interpreted by the same programs as in production.
 
 import { spawn, type ChildProcess } from 'node:child_process'
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -24,9 +24,9 @@ import {
 const startLimitMs = 60_000
 
 /**
- * What runs first on the machine. Its disk takes the place of the directories that the kubelet and containerd write to. Control groups can
- * only be read, and of two sorts the newer is hidden, since crun refuses to work with both. The kubelet sets some of the kernel's switches,
- * which all machines here share with the real one: it finds them as it wants them.
+ * The machine's init script. It mounts the machine's disk over the directories that the kubelet and containerd write to. Cgroups are
+ * read-only, and v2 is hidden if both versions exist, because crun rejects that mix. The kubelet would set some sysctls that are
+ * shared with the host, so it is shown the values that it wants.
  */
 const firstProcess = `
 set -e
@@ -66,7 +66,7 @@ export class Kubelet {
     this.#files = { directory: machine.directory, sockets: `/run/machines/${machine.name}` }
   }
 
-  /** Resolves when the machine takes pods, of the images in `store` (image-store.ts) alone: nothing is fetched from elsewhere. */
+  /** Starts the kubelet and waits until it accepts pods. Only the images in `store` (image-store.ts) are available; none are pulled. */
   static async start(plane: Plane, machine: Machine, store: string): Promise<Kubelet> {
     const kubelet = new Kubelet(plane, machine)
     const library = path.join(machine.directory, 'lib')
@@ -76,7 +76,7 @@ export class Kubelet {
     return kubelet
   }
 
-  /** Also after the machine was off. Its disk is the same. */
+  /** Boots the machine. After a power-off, it keeps its disk. */
   async boot(): Promise<void> {
     const { directory, sockets } = this.#files
     rmSync(sockets, { recursive: true, force: true })
@@ -106,12 +106,12 @@ export class Kubelet {
     await this.#untilReady(network)
   }
 
-  /** Whether a container may run in one of these pods. */
+  /** Whether any of these pods may still have a running container. */
   runsAny(podUids: ReadonlySet<string>): boolean {
     return this.#running?.pods.hasAny(podUids) ?? false
   }
 
-  /** Everything that runs on the machine ends at once, as without power. */
+  /** Kills everything on the machine at once, like a power loss. */
   async stop(): Promise<void> {
     const running = this.#running
     this.#running = undefined
@@ -160,7 +160,7 @@ export class Kubelet {
       this.#assertRunning()
       const isUp = await fetch(`http://${network.address}:${healthPort}/healthz`).then(
         ({ ok }) => ok,
-        () => false, // it does not listen yet
+        () => false, // not listening yet
       )
       return isUp && (await this.#isRegistered())
     })

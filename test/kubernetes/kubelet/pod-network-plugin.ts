@@ -1,5 +1,5 @@
-// What containerd calls to connect a pod, as the Container Network Interface has it: the network is made by the test world, which is
-// asked through the socket in CHRONIK_POD_NETWORKS. containerd has made a namespace of its own before, and the world's takes its place.
+// The CNI plugin that containerd calls to connect a pod. It requests a network from the test process over the socket in
+// CHRONIK_POD_NETWORKS, and substitutes that namespace for the one that containerd created.
 
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'

@@ -1,4 +1,4 @@
-// The networks of one machine's pods, opened and closed as its container engine asks for it (pod-network-plugin.ts).
+// Opens and closes the pod networks of one machine at the request of the CNI plugin (pod-network-plugin.ts).
 
 import { createServer, type Server, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
@@ -6,7 +6,7 @@ import type { Machine, Plane, PodNetwork } from '../plane/plane.ts'
 
 export interface NetworkRequest {
   readonly what: 'open' | 'close'
-  /** The pod's first container, which holds the network. */
+  /** The id of the pod's pause container, which owns the network. */
   readonly container: string
   readonly podUid: string
 }
@@ -20,19 +20,19 @@ export interface NetworkAnswer {
 export class MachinePodNetworks {
   readonly #plane: Plane
   readonly #machine: Machine
-  /** By the container that holds it. */
+  /** The open networks, keyed by pause container id. */
   readonly #open = new Map<string, { readonly podUid: string; readonly network: PodNetwork }>()
   readonly #server: Server
 
   constructor(plane: Plane, machine: Machine, socketFile: string) {
     this.#plane = plane
     this.#machine = machine
-    // The plugin says all that it wants, ends its side, and reads.
+    // The plugin sends its request, half-closes the socket, and then reads the response.
     this.#server = createServer({ allowHalfOpen: true }, (socket) => void this.#serve(socket))
     this.#server.listen(socketFile)
   }
 
-  /** A pod's network goes after its containers. */
+  /** Whether any of these pods still has a network. A pod's network is closed only after its containers have exited. */
   hasAny(podUids: ReadonlySet<string>): boolean {
     return [...this.#open.values()].some(({ podUid }) => podUids.has(podUid))
   }
@@ -50,7 +50,7 @@ export class MachinePodNetworks {
     } catch (error) {
       answer = { error: error instanceof Error ? error.message : String(error) }
     }
-    socket.on('error', () => {}) // the machine lost its power: nobody waits for the answer
+    socket.on('error', () => {}) // the machine lost power, so nobody awaits the response
     socket.end(JSON.stringify(answer))
   }
 
@@ -60,7 +60,7 @@ export class MachinePodNetworks {
       this.#open.set(container, { podUid, network })
       return { file: network.file, address: network.address }
     }
-    // Asked for again whenever it is not known whether the pod is gone.
+    // Closing is idempotent, because containerd repeats it whenever it is unsure that the pod is gone.
     await this.#open.get(container)?.network.close()
     this.#open.delete(container)
     return {}

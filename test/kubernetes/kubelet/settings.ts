@@ -1,5 +1,5 @@
-// How the kubelet and containerd of a test machine are set up: as they come, but for what would reach into the real machine, what a
-// test can't wait for, and what nobody uses.
+// The kubelet and containerd configs of a test machine. They keep the defaults, except to isolate the host, shorten long waits and
+// disable unused features.
 
 import path from 'node:path'
 import { pauseImage } from './install.ts'
@@ -7,7 +7,7 @@ import { pauseImage } from './install.ts'
 export interface MachineFiles {
   /** The machine's disk. */
   readonly directory: string
-  /** Sockets. */
+  /** The directory for Unix sockets. */
   readonly sockets: string
 }
 
@@ -22,7 +22,7 @@ export const unusedPlugins: readonly string[] = [
   'io.containerd.tracing.processor.v1.otlp',
 ]
 
-/** TOML. */
+/** Returns containerd's config as TOML. */
 export function containerdConfig(files: MachineFiles): string {
   const engine = 'plugins."io.containerd.grpc.v1.cri"'
   return `version = 2
@@ -45,7 +45,7 @@ conf_dir = "${path.join(files.directory, 'networks')}"
 
 export const podNetworkPlugin = 'chronik-pod-network'
 
-/** JSON, for \`10-pods.conflist\`. */
+/** Returns the CNI config for `10-pods.conflist`, as JSON. */
 export function networkConfig(): string {
   return JSON.stringify({ cniVersion: '0.4.0', name: 'pods', plugins: [{ type: podNetworkPlugin }] })
 }
@@ -56,21 +56,21 @@ export interface ClusterNames {
 }
 
 export const healthPort = 10_248
-/** How long a sign of life is good for. Four times as often there is one. Kubernetes' own is 40. */
+/** The node lease duration; the kubelet renews it four times per period. Kubernetes' default is 40. */
 const leaseSeconds = 8
-/** The longest pause before a container that ended is started again. Kubernetes' own is five minutes. */
+/** The maximum crash loop backoff. Kubernetes' default is five minutes. */
 const restartPauseSeconds = 5
-/** How soon a changed ConfigMap is seen in mounted files at the latest. Kubernetes' own is a minute and a half. */
+/** The maximum delay until a ConfigMap change appears in mounted files. Kubernetes' default is 90 seconds. */
 const syncSeconds = 10
 
-/** JSON, which is YAML. */
+/** Returns the kubelet's config as JSON, which is valid YAML. */
 export function kubeletConfig(files: MachineFiles, names: ClusterNames): string {
   return JSON.stringify({
     apiVersion: 'kubelet.config.k8s.io/v1beta1',
     kind: 'KubeletConfiguration',
     containerRuntimeEndpoint: `unix://${containerdSocket(files)}`,
     volumePluginDir: path.join(files.directory, 'volume-plugins'),
-    // The hub sends what is for the machine's address to that of its network.
+    // Listen on all addresses, because the hub forwards the machine's address to that of its network namespace.
     address: '0.0.0.0',
     healthzBindAddress: '0.0.0.0',
     healthzPort: healthPort,
@@ -78,13 +78,13 @@ export function kubeletConfig(files: MachineFiles, names: ClusterNames): string 
     clusterDNS: [names.server],
     clusterDomain: names.domain,
     resolvConf: '',
-    // Its network is the test world's alone.
+    // No authentication is needed, because only the test sandbox can reach this network.
     authentication: { anonymous: { enabled: true }, webhook: { enabled: false } },
     authorization: { mode: 'AlwaysAllow' },
     featureGates: { KubeletCrashLoopBackOffMax: true },
     crashLoopBackOff: { maxContainerRestartPeriod: `${restartPauseSeconds}s` },
     syncFrequency: `${syncSeconds}s`,
-    // Memory, disk and processors are those of the real machine, which has other work too.
+    // Disable resource enforcement and eviction, because memory, disk and CPUs are shared with the host's other work.
     cgroupDriver: 'cgroupfs',
     cgroupsPerQOS: false,
     enforceNodeAllocatable: [],

@@ -1,28 +1,28 @@
-// Who has which address in the test world. Its network is its own, so these mean nothing outside of it.
+// The IP addresses of the test sandbox. Its network is isolated, so they mean nothing outside of it.
 
-/** The router between all pods, which the API server and the name server listen on. */
+/** The address of the router between all pods. The API server and the DNS server listen on it. */
 export const hub = '172.31.0.1'
-/** Its name as a machine of the cluster. */
+/** The hub's Kubernetes node name. */
 export const hubName = 'control-plane'
 export const machineRange = '172.31.0.0/24'
 export const machineAddress = (index: number): string => `172.31.0.${11 + index}`
-/** The pool of load balancers: one for each service of that type. */
+/** Returns the address for the nth Service of type LoadBalancer. */
 export const balancerAddress = (index: number): string => within('172.31.128.0', index + 1)
 export const balancerRange = '172.31.128.0/17'
-/** Clients that are not in the cluster. */
+/** Returns the address of the nth client outside the cluster. */
 export const outsideAddress = (index: number): string => within('172.31.64.0', index + 1)
 
 export const podRange = '10.244.0.0/16'
 const podCount = 65_534
 
-/** The address of the pod that started as number `index`; none has it twice. */
+/** Returns the address of the nth pod to start. Addresses are never reused. */
 export function podAddress(index: number): string {
   if (index >= podCount) throw new Error(`${podRange} has no address that was never used`)
   return within('10.244.0.0', index + 1)
 }
 
 export const serviceRange = '10.96.0.0/16'
-/** The cluster's address of the name server: what /etc/resolv.conf of pods says. */
+/** The cluster IP of the DNS service, as listed in each pod's /etc/resolv.conf. */
 export const namesAddress = '10.96.0.10'
 
 function within(base: string, offset: number): string {

@@ -14,7 +14,7 @@ function slice(owner: string, name: string, ...endpoints: Endpoint[]): EndpointS
 
 const ready = { ready: true }
 
-test('a headless service has the addresses of its usable pods, and each pod its name', () => {
+test('a headless service resolves to its ready pods, and each pod has its own name', () => {
   const names = new ClusterNames('cluster.local')
   names.onService('ADDED', service('log', { clusterIP: 'None' }))
   assert.equal(names.find('log.shop.svc.cluster.local'), undefined)
@@ -36,7 +36,7 @@ test('a headless service has the addresses of its usable pods, and each pod its 
   assert.equal(names.find('log.shop.svc.cluster.local'), undefined)
 })
 
-test('a service with an address of its own keeps it, with pods or without', () => {
+test('a service with a cluster IP resolves to it, with or without pods', () => {
   const names = new ClusterNames('cluster.local')
   const front = { clusterIP: '10.96.0.7', clusterIPs: ['10.96.0.7'] }
   names.onService('ADDED', service('front', front))
@@ -46,7 +46,7 @@ test('a service with an address of its own keeps it, with pods or without', () =
   assert.deepEqual(names.find('10-0-0-1.front.shop.svc.cluster.local'), ['10.0.0.1'])
 })
 
-test('what is not the cluster’s has no address; what only has names below it exists', () => {
+test('names outside the cluster do not resolve; a name that only has subdomains exists', () => {
   const names = new ClusterNames('Cluster.Example')
   names.onService('ADDED', service('front', { clusterIPs: ['10.96.0.7'] }))
   assert.equal(names.owns('front.shop.svc.cluster.local'), false)

@@ -1,17 +1,17 @@
-// What a cluster's names mean, as CoreDNS says it: from services and their EndpointSlices. Services that only stand for a name
-// elsewhere (ExternalName) have none here, and ports have no records.
+// Resolves cluster DNS names from Services and their EndpointSlices, as CoreDNS does. ExternalName services and SRV records are not
+// supported.
 
 import type { EndpointSlice, Service } from './objects.ts'
 
 type Change = 'ADDED' | 'MODIFIED' | 'DELETED'
 
-/** The label by which a slice says whose it is. */
+/** The label that names an EndpointSlice's Service. */
 const ownerLabel = 'kubernetes.io/service-name'
 
 export class ClusterNames {
   readonly #domain: string
   readonly #services = new Map<string, Service>()
-  /** By `name.namespace` of the service, then by the slice's own id. */
+  /** EndpointSlices, keyed by the service's `name.namespace` and then by the slice's id. */
   readonly #slices = new Map<string, Map<string, EndpointSlice>>()
 
   constructor(domain: string) {
@@ -34,12 +34,12 @@ export class ClusterNames {
     else this.#slices.set(key, slices)
   }
 
-  /** Whether this is for the cluster to answer. */
+  /** Whether the name is in the cluster's domain. */
   owns(name: string): boolean {
     return name === this.#domain || name.endsWith(`.${this.#domain}`)
   }
 
-  /** The addresses of a name in lower case. None for a name that only has others below it, undefined for one that there is not. */
+  /** Resolves a lower-case name. Returns an empty list if the name only has subdomains, and undefined if it does not exist. */
   find(name: string): readonly string[] | undefined {
     if (name === this.#domain) return []
     if (!this.owns(name)) return undefined
@@ -62,7 +62,7 @@ export class ClusterNames {
     const addresses = this.#endpoints(key)
       .filter((endpoint) => host === undefined || endpoint.host === host)
       .map(({ address }) => address)
-    // A headless service without a usable pod does not exist, for CoreDNS.
+    // As in CoreDNS, a headless service without a ready pod does not exist.
     return addresses.length === 0 ? undefined : addresses
   }
 
@@ -83,7 +83,7 @@ export class ClusterNames {
 
 const keyOf = (name: string, namespace: string | undefined): string => `${name}.${namespace ?? ''}`
 
-/** `10-244-0-7.default.pod.…` says its address itself. */
+/** Parses the address out of a pod name such as `10-244-0-7.default.pod.…`. */
 function podAddress(label: string): readonly string[] | undefined {
   const parts = label.split('-')
   const fits = parts.length === 4 && parts.every((part) => /^\d{1,3}$/.test(part) && +part < 256)

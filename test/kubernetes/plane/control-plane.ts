@@ -1,5 +1,5 @@
-// The processes of a real control plane: etcd, the API server, the controllers, the scheduler, and the proxy that makes services'
-// addresses work. What only large or long-lived clusters need is off, since all of this shares its processors with what is tested.
+// Runs a real Kubernetes control plane: etcd, the API server, the controller manager, the scheduler and kube-proxy. Features for
+// large or long-lived clusters are disabled, because it shares its CPUs with the system under test.
 
 import { generateKeyPairSync, randomBytes } from 'node:crypto'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -15,16 +15,16 @@ import { ApiError } from './plane.ts'
 export interface ControlPlaneOptions {
   readonly directory: string
   readonly domain: string
-  /** After so long without a sign of life, a machine counts as gone. */
+  /** A machine is considered lost after this long without a heartbeat. */
   readonly machineGraceSeconds: number
-  /** So much later, pods on it are evicted, unless they say otherwise. */
+  /** The further delay until a lost machine's pods are evicted, unless their tolerations override it. */
   readonly evictionSeconds: number
 }
 
 const apiPort = 6443
 const startLimitMs = 60_000
 
-/** What a cluster without a cloud, and with a handful of pods, needs. The others would only watch and wake up. */
+/** The controllers that a small cluster without a cloud provider needs. The others would only waste CPU time. */
 const controllers = [
   'deployment-controller',
   'disruption-controller',
@@ -59,7 +59,7 @@ export class ControlPlane {
     return this.#server
   }
 
-  /** The file that kubectl, Helm and the controllers read. */
+  /** The path of the kubeconfig for kubectl, Helm and the controllers. */
   get kubeconfig(): string {
     return this.#file('kubeconfig')
   }
@@ -67,7 +67,7 @@ export class ControlPlane {
   async start(): Promise<void> {
     const token = randomBytes(16).toString('hex')
     mkdirSync(this.#file('etcd'), { recursive: true })
-    // What etcd syncs costs nothing there, and nobody needs it after the run.
+    // Keep etcd's data on tmpfs, where fsync is free. The data is not needed after the run.
     await runOk('mount', ['-t', 'tmpfs', 'tmpfs', this.#file('etcd')])
     this.#writeKeys(token)
     this.#spawn('etcd', etcdFlags(this.#file('etcd')))
@@ -123,7 +123,7 @@ export class ControlPlane {
       `--default-not-ready-toleration-seconds=${evictionSeconds}`,
       `--default-unreachable-toleration-seconds=${evictionSeconds}`,
       '--authorization-mode=AlwaysAllow',
-      // For `kubectl exec` and `logs`: the names of machines are nobody's.
+      // `kubectl exec` and `logs` must reach kubelets by IP address, because machine names do not resolve.
       '--kubelet-preferred-address-types=InternalIP',
       '--enable-priority-and-fairness=false',
       '--profiling=false',
@@ -137,7 +137,7 @@ export class ControlPlane {
       `--root-ca-file=${this.#certificate}`,
       `--node-monitor-grace-period=${machineGraceSeconds}s`,
       `--node-monitor-period=${Math.min(5, machineGraceSeconds / 4)}s`,
-      // The proxy's and the name server's view may lag behind, which is what a pod meets in a real cluster too.
+      // kube-proxy and DNS may still lag behind the cluster's state, as they do in a real cluster.
       '--kube-api-qps=100',
       '--kube-api-burst=200',
     ]
@@ -154,7 +154,7 @@ export class ControlPlane {
         const certificate = readFileSync(this.#certificate, 'utf8')
         this.#server = { url: `https://${hub}:${apiPort}`, certificate, token }
       } catch (error) {
-        if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined // it makes it first
+        if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined // the API server has not created it yet
         throw error
       }
       return await isReady(this.#server)
@@ -171,7 +171,7 @@ export class ControlPlane {
       contexts: [{ name: 'test', context: { cluster: 'test', user: 'administrator' } }],
       'current-context': 'test',
     }
-    writeFileSync(this.kubeconfig, JSON.stringify(config), { mode: 0o600 }) // JSON is YAML
+    writeFileSync(this.kubeconfig, JSON.stringify(config), { mode: 0o600 }) // JSON is valid YAML
   }
 }
 
@@ -201,7 +201,7 @@ const proxyFlags = [
 async function isReady(server: KubeServer): Promise<boolean> {
   const client = new KubeClient(server)
   try {
-    // Namespaces come last of what the server makes for itself, and everything that follows needs this one.
+    // The API server creates its namespaces last, and everything that follows needs the default one.
     await client.get('/api/v1/namespaces/default')
     return true
   } catch (error) {

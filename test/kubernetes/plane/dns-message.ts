@@ -1,13 +1,13 @@
-// The messages of the name service, as far as a server of IPv4 addresses needs them (RFC 1035).
+// Parses and encodes the subset of DNS messages (RFC 1035) that a server of A records needs.
 
 export interface Question {
   readonly id: number
-  /** In lower case, without the dot at the end. */
+  /** The queried name in lower case, without the trailing dot. */
   readonly name: string
   readonly type: number
-  /** Whether the client would have a server ask others: the answer repeats it. */
+  /** The "recursion desired" flag, which the response echoes. */
   readonly recursion: boolean
-  /** The question as it came, since the answer repeats it byte by byte. */
+  /** The raw question section, which the response repeats byte for byte. */
   readonly bytes: Buffer
 }
 
@@ -15,16 +15,16 @@ export const typeA = 1
 const typeSoa = 6
 const classInternet = 1
 const headerLength = 12
-/** More than this goes by TCP, unless a client says that it takes more, which this server does not read. */
+/** The size limit of UDP responses. Larger ones need TCP, because this server ignores EDNS. */
 const udpLimit = 512
 
 export const codes = { found: 0, noSuchName: 3 } as const
 
-/** Gives undefined for what is no query with one question. */
+/** Parses a DNS query. Returns undefined unless it is a standard query with exactly one question. */
 export function readQuestion(message: Buffer): Question | undefined {
   if (message.length < headerLength || message.readUInt16BE(4) !== 1) return undefined
   const flags = message.readUInt16BE(2)
-  if ((flags & 0xf800) !== 0) return undefined // an answer, or no plain query
+  if ((flags & 0xf800) !== 0) return undefined // a response, or not a standard query
   const labels: string[] = []
   let at = headerLength
   for (;;) {
@@ -47,13 +47,13 @@ export function readQuestion(message: Buffer): Question | undefined {
 export interface Reply {
   readonly code: (typeof codes)[keyof typeof codes]
   readonly addresses: readonly string[]
-  /** For how long clients may keep the answer, also that there is none. */
+  /** How long clients may cache the response, including a negative one. */
   readonly ttlSeconds: number
-  /** The zone that says so, where the name is in one. */
+  /** The authoritative zone, or undefined if the name is outside it. */
   readonly zone: string | undefined
 }
 
-/** The answer to send. By UDP, one that is too long says so instead, and the client comes back by TCP. */
+/** Encodes the response. One that is too long for UDP is marked as truncated, so that the client retries over TCP. */
 export function writeReply(question: Question, reply: Reply, transport: 'udp' | 'tcp'): Buffer {
   const answers = reply.addresses.map((address) => addressRecord(address, reply.ttlSeconds))
   const authority = answers.length === 0 && reply.zone !== undefined ? [soaRecord(reply.zone, reply.ttlSeconds)] : []
@@ -85,7 +85,7 @@ function addressRecord(address: string, ttlSeconds: number): Buffer {
   return record(sameName, typeA, ttlSeconds, Buffer.from(address.split('.').map(Number)))
 }
 
-/** Names the zone, and how long clients may remember that there is nothing. */
+/** Encodes the zone's SOA record, which sets the TTL for negative caching. */
 function soaRecord(zone: string, ttlSeconds: number): Buffer {
   const numbers = Buffer.alloc(20)
   for (const [index, value] of [1, 7200, 1800, 86_400, ttlSeconds].entries()) numbers.writeUInt32BE(value, index * 4)

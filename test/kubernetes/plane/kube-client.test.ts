@@ -20,7 +20,7 @@ afterEach(() => {
   server.close()
 })
 
-/** Answers the requests one after the other with these; each may check what was asked. */
+/** Serves consecutive requests with these handlers, each of which may check its request. */
 async function serve(...answers: ((response: ServerResponse, request: IncomingMessage) => void)[]): Promise<void> {
   const { certificates, key } = authority.identity('server')
   const tls = { cert: Buffer.from(certificates), key: Buffer.from(key) }
@@ -39,7 +39,7 @@ const list = (resourceVersion: string, ...items: KubeObject[]): string =>
   JSON.stringify({ metadata: { resourceVersion }, items })
 const event = (type: string, object: unknown): string => `${JSON.stringify({ type, object })}\n`
 
-test('a refusal has the reason and the words of the server', async () => {
+test("an error carries the server's reason and message", async () => {
   await serve((response, request) => {
     assert.equal(request.headers.authorization, 'Bearer word')
     assert.equal(request.headers['content-type'], 'application/merge-patch+json')
@@ -54,7 +54,7 @@ test('a refusal has the reason and the words of the server', async () => {
   })
 })
 
-test('a watch tells what happened while it was not connected', async () => {
+test('a watch reports the changes that happened while it was disconnected', async () => {
   const asked: (string | null)[] = []
   const note = (request: IncomingMessage): void => {
     const { searchParams } = new URL(request.url ?? '', 'https://server')
@@ -68,7 +68,7 @@ test('a watch tells what happened while it was not connected', async () => {
     (response, request) => {
       note(request)
       response.write(event('MODIFIED', pod('stays', '11')))
-      // Lines come in pieces.
+      // A line may be split across chunks.
       const [head = '', tail = ''] = event('BOOKMARK', pod('', '12')).split('resource')
       response.write(head)
       setImmediate(() => response.write(`resource${tail}`, () => response.destroy()))
@@ -100,9 +100,9 @@ test('a watch tells what happened while it was not connected', async () => {
   assert.deepEqual(asked, ['list', '10', '12', 'list', '20'])
 })
 
-test('without its cable, a client is refused at once, also in mid-request', async () => {
+test('a disconnected client fails immediately, even in mid-request', async () => {
   await serve(
-    () => client.disconnect(), // never answers
+    () => client.disconnect(), // never responds
     (response) => response.end('{"answer": 1}'),
   )
   const unreachable = (error: unknown): boolean =>

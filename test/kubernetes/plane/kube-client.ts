@@ -1,4 +1,4 @@
-// A client of Kubernetes' API server, as small as the tests need it: JSON over HTTPS with a token, and watches that survive.
+// A minimal Kubernetes API client: JSON over HTTPS with a bearer token, and watches that reconnect.
 
 import { Agent, request } from 'node:https'
 import type { IncomingMessage } from 'node:http'
@@ -7,9 +7,9 @@ import { ApiError, type KubeApi } from './plane.ts'
 import type { KubeObject } from './objects.ts'
 
 export interface KubeServer {
-  /** `https://172.31.0.1:6443` */
+  /** For example `https://172.31.0.1:6443`. */
   readonly url: string
-  /** The certificate that the server shows, or that of its issuer. */
+  /** The server's certificate, or that of its issuer. */
   readonly certificate: string
   readonly token: string
 }
@@ -22,21 +22,21 @@ interface ListAnswer<T> {
   readonly metadata: { readonly resourceVersion: string }
 }
 
-/** What the server says of a watch, one a line. */
+/** One line of a watch response. */
 interface WatchLine {
   readonly type: 'ADDED' | 'MODIFIED' | 'DELETED' | 'BOOKMARK' | 'ERROR'
   readonly object: KubeObject
 }
 
 const requestTimeoutMs = 30_000
-/** The server ends a watch after this time, so that a connection that died unnoticed is not waited on for ever. */
+/** The server ends a watch after this time, so that a silently dead connection does not block forever. */
 const watchSeconds = 300
 const retryMs = 200
 
 export class KubeClient implements KubeApi {
   readonly #server: KubeServer
   readonly #agent: Agent
-  /** While this aborts nothing, requests pass. It stands for the cable of whoever asks. */
+  /** Simulates the caller's network link: while it is aborted, all requests fail. */
   #cable = new AbortController()
 
   constructor(server: KubeServer) {
@@ -44,7 +44,7 @@ export class KubeClient implements KubeApi {
     this.#agent = new Agent({ keepAlive: true, ca: server.certificate })
   }
 
-  /** Ends what is under way, and refuses everything until `connect`. */
+  /** Aborts the requests in flight, and rejects new ones until `connect` is called. */
   disconnect(): void {
     this.#cable.abort()
   }
@@ -53,7 +53,7 @@ export class KubeClient implements KubeApi {
     if (this.#cable.signal.aborted) this.#cable = new AbortController()
   }
 
-  /** Lets go of the connections. */
+  /** Closes all connections. */
   close(): void {
     this.disconnect()
     this.#agent.destroy()
@@ -88,13 +88,13 @@ export class KubeClient implements KubeApi {
         await this.#follow(path, follower, signal, query)
       } catch (error) {
         if (!(error instanceof ApiError)) throw error
-        if (error.status === 410) follower.version = undefined // what came since is forgotten there: begin with a list again
+        if (error.status === 410) follower.version = undefined // the resource version has expired, so list again
         await sleep(retryMs)
       }
     }
   }
 
-  /** One connection of a watch, until the server ends it. */
+  /** Follows a watch over one connection, until the server ends it. */
   async #follow(path: string, follower: Follower, signal: AbortSignal, query?: Query): Promise<void> {
     const answer = await this.#send('GET', path, undefined, signal, {
       ...query,
@@ -140,7 +140,7 @@ export class KubeClient implements KubeApi {
   }
 }
 
-/** What a watch has told so far, so that after a gap it tells the difference. */
+/** Remembers the objects that a watch has reported, so that it can report the differences after a gap. */
 class Follower {
   version: string | undefined
   readonly #known = new Map<string, KubeObject>()
@@ -202,7 +202,7 @@ function unreachable(error: unknown): ApiError {
   return new ApiError(0, 'Unreachable', `the API server did not answer: ${why}`)
 }
 
-/** The server explains itself with an object of the kind Status; what stands before it may answer with plain text. */
+/** Parses an error response. The API server sends a Status object, but a proxy in front of it may send plain text. */
 function errorFrom(status: number, text: string): ApiError {
   let said: { code?: number; reason?: string; message?: string } = {}
   try {

@@ -1,4 +1,4 @@
-// Stands for the cloud that gives each service of the type LoadBalancer an address of its own. The proxy of services does the rest.
+// Stands in for a cloud provider by assigning an address to each LoadBalancer Service. kube-proxy does the routing.
 
 import { balancerAddress } from './addresses.ts'
 import type { Service } from './objects.ts'
@@ -23,7 +23,7 @@ export class LoadBalancers {
     this.#api
       .patch(`/api/v1/namespaces/${namespace}/services/${name}/status`, { status: { loadBalancer: { ingress } } })
       .catch((error: unknown) => {
-        if (!(error instanceof ApiError) || error.status !== 404) throw error // 404: it has been deleted
+        if (!(error instanceof ApiError) || error.status !== 404) throw error // 404 means the Service was deleted
       })
   }
 }

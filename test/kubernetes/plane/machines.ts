@@ -1,4 +1,4 @@
-// The machines of the cluster: Node objects, and the signs of life that a kubelet gives for each.
+// The cluster's machines: their Node objects, and the lease heartbeats that a kubelet would send.
 
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'
@@ -18,7 +18,7 @@ export interface MachineOptions {
   readonly server: KubeServer
   readonly networks: PodNetworks
   readonly leaseSeconds: number
-  /** No kubelet registers it, so this does. */
+  /** True if the machine has no real kubelet, so this class registers it. */
   readonly hasStandIn: boolean
 }
 
@@ -71,7 +71,7 @@ export class TestMachine implements Machine {
       this.#client.connect()
       if (this.#options.hasStandIn) await this.register()
     } else {
-      // The cable goes first: nobody hears a connection end because the power went.
+      // Cut the network first, because a power loss does not close connections.
       this.#client.disconnect()
       await networks.cutOff(index)
       if (state === 'off') await networks.kill(index)
@@ -79,7 +79,7 @@ export class TestMachine implements Machine {
     for (const listener of this.#listeners) listener(state)
   }
 
-  /** Says that it is there and ready, as a kubelet does when it starts. */
+  /** Registers the Node as ready, as a kubelet does at startup. */
   async register(): Promise<void> {
     const labels = { 'topology.kubernetes.io/zone': this.zone }
     await registerNode(this.#client, { name: this.name, address: this.address, labels })
@@ -95,14 +95,14 @@ export class TestMachine implements Machine {
   }
 }
 
-/** The machine of the control plane, on which no pod runs: the proxy of services needs to be somewhere. */
+/** Registers the control plane's Node. No pod runs on it, but kube-proxy needs a Node. */
 export async function registerHub(api: KubeApi): Promise<void> {
   const labels = { 'node-role.kubernetes.io/control-plane': '' }
   const taints = [{ key: 'node-role.kubernetes.io/control-plane', effect: 'NoSchedule' }]
   await registerNode(api, { name: hubName, address: hub, labels, taints })
 }
 
-/** Keeps the signs of life coming, until the signal aborts. A machine that counts as lost although it runs says that it is ready. */
+/** Renews the machines' leases until the signal aborts. A running machine that is marked as lost reports itself ready again. */
 export function keepAlive(
   api: KubeApi,
   machines: readonly TestMachine[],
@@ -125,7 +125,7 @@ export function keepAlive(
   void api.watch<NodeObject>(nodes, onNode, signal)
 }
 
-/** The next turn tries again; what is no answer of the API server is an error of ours. */
+/** Ignores API errors, because the next round retries. Any other error is a bug and is rethrown. */
 function settle(work: Promise<unknown>): void {
   work.catch((error: unknown) => {
     if (!(error instanceof ApiError)) throw error

@@ -1,4 +1,4 @@
-// Node's own resolver asks, as a pod's does.
+// Tests the DNS server with Node's own resolver, as a pod would query it.
 
 import assert from 'node:assert/strict'
 import { Resolver } from 'node:dns/promises'
@@ -25,7 +25,7 @@ beforeEach(async () => {
 })
 afterEach(() => server.stop())
 
-test('addresses come with their time to live, and each answer begins with the next', async () => {
+test('addresses carry their TTL, and rotate with each response', async () => {
   const first = await resolver.resolve4('Log.Zone', { ttl: true })
   assert.deepEqual(
     first.map(({ ttl }) => ttl),
@@ -38,17 +38,17 @@ test('addresses come with their time to live, and each answer begins with the ne
   )
 })
 
-test('a name without such an address differs from no name', async () => {
+test('a name without a matching record differs from a nonexistent name', async () => {
   await assert.rejects(resolver.resolve6('log.zone'), { code: 'ENODATA' })
   await assert.rejects(resolver.resolve4('other.zone'), { code: 'ENOTFOUND' })
   await assert.rejects(resolver.resolve4('example.com'), { code: 'ENOTFOUND' })
 })
 
-test('what is too long for a datagram is asked for again by TCP', async () => {
+test('a response too long for UDP is retried over TCP', async () => {
   assert.deepEqual((await resolver.resolve4('many.zone')).toSorted(), many.toSorted())
 })
 
-test('what is no question gets no answer, and neither does anybody while the server is silent', () => {
+test('malformed queries get no response, and a silenced server responds to none', () => {
   const question = Buffer.from('123401000001000000000000036c6f67047a6f6e650000010001', 'hex')
   assert.equal(server.answer(question, 'udp')?.readUInt16BE(0), 0x1234)
   for (let length = 0; length < question.length; length++)

@@ -1,4 +1,4 @@
-// The cluster's name server. It knows the cluster's names and asks nobody else: for every other name it says that there is none.
+// The cluster's DNS server. It never forwards queries, and responds with NXDOMAIN for names outside the cluster.
 
 import { createSocket, type Socket as UdpSocket } from 'node:dgram'
 import { createServer, type Server, type Socket } from 'node:net'
@@ -18,7 +18,7 @@ export interface NameServerOptions {
 }
 
 export class NameServer {
-  /** It takes questions and answers none, as when all its packets are lost. */
+  /** While true, the server drops all queries, which simulates packet loss. */
   silent = false
   readonly #options: NameServerOptions
   readonly #udp: UdpSocket = createSocket('udp4')
@@ -44,7 +44,7 @@ export class NameServer {
       this.#udp.once('error', reject)
       this.#udp.bind(port, address, resolve)
     })
-    this.#udp.on('error', () => {}) // an answer to a pod that has gone
+    this.#udp.on('error', () => {}) // sending to a deleted pod fails
   }
 
   async stop(): Promise<void> {
@@ -72,13 +72,13 @@ export class NameServer {
     }
   }
 
-  /** Clients take the first address, so each answer begins with another. */
+  /** Rotates the addresses with each response, because clients use the first one. */
   #inTurn(addresses: readonly string[]): readonly string[] {
     const first = this.#answers++ % Math.max(1, addresses.length)
     return [...addresses.slice(first), ...addresses.slice(0, first)]
   }
 
-  /** By TCP, each message follows its length in two bytes. */
+  /** Serves a TCP connection, on which each message has a two-byte length prefix. */
   #converse(socket: Socket): void {
     this.#connections.add(socket)
     let rest: Buffer = Buffer.alloc(0)

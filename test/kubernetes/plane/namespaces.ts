@@ -1,6 +1,6 @@
-// The test world lies in namespaces that a run makes for itself: the program starts itself again as the first process of a new
-// network, a new tree of processes and a new table of mounts. The network has no link to any other, so no packet can leave it. When
-// that first process ends, however it ends, the kernel ends all others, and takes the mounts and networks back.
+// The test sandbox: the program re-executes itself under a new init process in new network, PID and mount namespaces. The network has
+// no link to any other, so no packet can leave it. When init exits for any reason, the kernel kills all other processes and releases
+// the mounts and networks.
 
 import { spawn, type ChildProcess } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -11,15 +11,15 @@ import { runOk } from '../../../src/chaos/processes/process.ts'
 import { hub } from './addresses.ts'
 
 const directoryVariable = 'CHRONIK_TEST_WORLD'
-/** The world ends when this descriptor of its first process does: so it never outlives who started it. */
+/** The file descriptor whose closing shuts the sandbox down, so that it never outlives its parent process. */
 const lifeline = 3
 const stopLimitMs = 30_000
-/** The exit code of a world that was told to end before its time. */
+/** The exit code of an interrupted sandbox. */
 export const interruptedCode = 130
 
 /**
- * What runs first in the new namespaces. /run becomes empty, which hides the machine's own sockets and holds the names of the networks;
- * the name server becomes the cluster's. It stays as the father of all processes, since somebody has to bury those without one.
+ * The sandbox's init script. It mounts an empty /run, which hides the host's sockets and holds the network namespaces, and points DNS
+ * at the cluster's server. It then stays as PID 1 to reap orphaned processes.
  */
 const firstProcess = `
 set -e
@@ -33,33 +33,33 @@ set +e
 "$@"
 exit $?`
 
-/** Where the world's files are, inside of it; undefined outside. */
+/** Returns the sandbox's directory, or undefined if this process is not in a sandbox. */
 export function worldDirectory(): string | undefined {
   return process.env[directoryVariable]
 }
 
-/** Aborts when the world is to end. For the process that `runInWorld` started. */
+/** Returns a signal that aborts when the sandbox must shut down. Only for the process that `runInWorld` started. */
 export function endOfWorld(): AbortSignal {
   const controller = new AbortController()
   const line = new Socket({ fd: lifeline })
   line.unref()
   line.on('error', () => controller.abort()).on('close', () => controller.abort())
   line.resume()
-  // A terminal sends its interrupts to every process; the one outside decides what they mean.
+  // A terminal sends interrupts to every process. Ignore them here, and let the parent outside the sandbox handle them.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => {})
   return controller.signal
 }
 
 export interface WorldOptions {
-  /** What the program's own file name and arguments are inside. */
+  /** The program to run in the sandbox, with its arguments. */
   readonly program: readonly [file: string, ...args: string[]]
-  /** Is kept at the end when given; else a temporary one, which stays only after a failure. */
+  /** The sandbox's directory, which is kept. By default a temporary one is used, and kept only after a failure. */
   readonly directory?: string | undefined
-  /** An interrupt from the terminal is for whatever runs inside, such as a shell, and does not end the world. */
+  /** If true, Ctrl-C is left to the program inside, such as a shell, and does not stop the sandbox. */
   readonly interruptsGoInside?: boolean
 }
 
-/** Runs a program of ours in a world of its own; gives its exit code. */
+/** Runs a program in a new sandbox, and returns its exit code. */
 export async function runInWorld(options: WorldOptions): Promise<number> {
   const directory = options.directory ?? mkdtempSync(path.join(tmpdir(), 'chronik-kubernetes-'))
   mkdirSync(directory, { recursive: true })
@@ -79,7 +79,7 @@ export async function runInWorld(options: WorldOptions): Promise<number> {
   return code
 }
 
-/** A signal ends the world in order; what does not end in time, or is told twice, is killed. */
+/** Waits for the child to exit. The first signal stops it gracefully; a second signal or a timeout kills it. */
 function untilEnded(child: ChildProcess, ignoreInterrupts: boolean): Promise<number> {
   let asked = 0
   const stop = (signal: NodeJS.Signals): void => {
@@ -101,7 +101,7 @@ function untilEnded(child: ChildProcess, ignoreInterrupts: boolean): Promise<num
   })
 }
 
-/** Throws unless this network has no link to anywhere: nothing of the plane starts in a machine's own. */
+/** Throws unless the network has only a loopback interface, so that the control plane never starts in the host's network. */
 export async function assertNoWayOut(): Promise<void> {
   const { stdout } = await runOk('ip', ['-json', 'link'])
   const links = (JSON.parse(stdout.toString()) as { ifname: string }[]).map(({ ifname }) => ifname)

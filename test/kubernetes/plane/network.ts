@@ -1,5 +1,5 @@
-// Pods' networks: each pod is a network namespace with one cable to the hub, which routes between them as machines and their switches
-// do. An address whose pod is gone answers nothing, as in most clouds: not even that it can't be reached.
+// Pod networking: each pod is a network namespace with one link to the hub, which routes between them. As in most clouds, packets to
+// a deleted pod's address are dropped without an ICMP error.
 
 import { writeFileSync } from 'node:fs'
 import { signalProcess } from '../../../harness/program.ts'
@@ -18,7 +18,7 @@ import {
 } from './addresses.ts'
 import type { PodNetwork } from './plane.ts'
 
-/** Packets to here vanish: a neighbour that nobody is. */
+/** A nonexistent neighbour that serves as a black hole for packets. */
 const nowhere = { link: 'void', address: '172.31.0.2', hardware: '02:00:00:00:00:01' }
 
 const cableOf = (machine: number): string => `m${machine}p`
@@ -30,16 +30,16 @@ export class PodNetworks {
   #outsiders = 0
   readonly #cutOff = new Set<number>()
   readonly #open = new Map<number, Set<PodNetwork>>()
-  /** Machines' addresses, and where their kubelets are. */
+  /** Maps each machine's address to the address of its kubelet's network. */
   readonly #kubelets = new Map<string, string>()
   #telling = Promise.resolve()
 
-  /** `domain` is that of the cluster's names. */
+  /** `domain` is the cluster's DNS domain. */
   constructor(domain: string) {
     this.#domain = domain
   }
 
-  /** Makes the hub out of this process's own network. */
+  /** Configures this process's network namespace as the hub. */
   async begin(machines: number): Promise<void> {
     const settings = [
       ['ip_forward', '1'],
@@ -67,12 +67,12 @@ export class PodNetworks {
     return this.#openOn(machine, `pod-${podUid.slice(0, 8)}`)
   }
 
-  /** The machine's address stays with the hub, where node ports are served, and leads to the kubelet for its port. */
+  /** Opens a machine's network. The hub keeps the machine's address to serve node ports, and forwards the kubelet's port. */
   async openMachine(machine: number): Promise<PodNetwork> {
     const network = await this.#openOn(machine, `machine-${machine}`)
     await ipIn(network.namespace, `address add ${machineAddress(machine)}/32 dev lo`)
     this.#kubelets.set(machineAddress(machine), network.address)
-    // Machines that start together would undo what the others have told.
+    // Serialize the updates, because machines that start together would overwrite each other's rules.
     this.#telling = this.#telling.then(() => this.#tellKubelets())
     await this.#telling
     return network
@@ -108,7 +108,7 @@ export class PodNetworks {
     })
   }
 
-  /** Nothing passes between this machine's pods and the rest; among themselves they talk. */
+  /** Partitions this machine's pods from the rest of the network. They can still reach each other. */
   async cutOff(machine: number): Promise<void> {
     this.#cutOff.add(machine)
     await rules(cutOffRules([...this.#cutOff]))
@@ -119,7 +119,7 @@ export class PodNetworks {
     await rules(cutOffRules([...this.#cutOff]))
   }
 
-  /** Kills whatever runs in this machine's pods, and takes their networks away. */
+  /** Kills all processes in this machine's pods, and closes their networks. */
   async kill(machine: number): Promise<void> {
     const networks = [...(this.#open.get(machine) ?? [])]
     await Promise.all(networks.map(({ namespace }) => killProcesses(namespace)))
@@ -166,7 +166,7 @@ export class PodNetworks {
   }
 }
 
-/** As a kubelet writes it for a pod whose dnsPolicy is ClusterFirst. */
+/** Returns the resolv.conf that a kubelet writes for dnsPolicy ClusterFirst. */
 function resolvConfOf(kubeNamespace: string, domain: string): string {
   const search = [`${kubeNamespace}.svc.${domain}`, `svc.${domain}`, domain]
   return `search ${search.join(' ')}\nnameserver ${namesAddress}\noptions ndots:5\n`
@@ -180,7 +180,7 @@ const ipIn = (namespace: string, ...commands: readonly string[]): Promise<unknow
 
 const rules = (text: string): Promise<unknown> => runOk('nft', ['-f', '-'], { input: text })
 
-/** From outside, only what a service lets in reaches a pod. */
+/** The static nftables rules. Traffic from outside the cluster reaches a pod only through a Service. */
 const fixedRules = `
 table inet world {
   map kubelets { type ipv4_addr : ipv4_addr; }

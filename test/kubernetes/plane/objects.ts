@@ -1,4 +1,4 @@
-// The parts of Kubernetes' objects that the plane reads, named as Kubernetes names them.
+// The parts of the Kubernetes objects that the test cluster reads, with their Kubernetes names.
 
 export interface KubeObject {
   readonly metadata: Metadata
@@ -17,7 +17,7 @@ export interface Metadata {
 export interface Service extends KubeObject {
   readonly spec: {
     readonly type?: 'ClusterIP' | 'NodePort' | 'LoadBalancer' | 'ExternalName'
-    /** `None` makes it headless. */
+    /** `None` for a headless service. */
     readonly clusterIP?: string
     readonly clusterIPs?: readonly string[]
   }
@@ -32,7 +32,7 @@ export interface EndpointSlice extends KubeObject {
 export interface Endpoint {
   readonly addresses: readonly string[]
   readonly hostname?: string
-  /** `ready` is true or absent for whatever may be used, which with publishNotReadyAddresses is every pod with an address. */
+  /** `ready` is true or absent for usable endpoints. With publishNotReadyAddresses, that is every pod with an address. */
   readonly conditions?: { readonly ready?: boolean }
 }
 

@@ -1,50 +1,50 @@
-// What the test world's control plane and network offer: a real API server with its controllers, machines, pod networks and names.
-// `startPlane` (start.ts) makes one. It lives in namespaces that the run made itself and that have no way out, and so does the
-// process that steers it (namespaces.ts): here the cluster's addresses and names are in reach of every socket.
+// The interface of the test cluster: a real API server with its controllers, machines, pod networks and DNS. `startPlane` (start.ts)
+// creates one. The cluster and the process that controls it share an isolated sandbox (namespaces.ts), so that process can reach
+// every cluster address and name.
 
 export interface Plane {
-  /** Requests to the API server as the administrator, JSON in and out. Throws ApiError with the server's message. */
+  /** A JSON client of the API server with administrator access. Throws `ApiError` with the server's message. */
   readonly api: KubeApi
-  /** The machines, each a Node object whose lease the plane renews while the machine runs and is on the network. */
+  /** The cluster's machines. Each is a Node whose lease is renewed while the machine is running and connected. */
   readonly machines: readonly Machine[]
-  /** Has the logs of the control plane, and a directory for each machine. */
+  /** Contains the control plane's logs, and a directory for each machine. */
   readonly directory: string
-  /** What the environment of a `kubectl` or `helm` needs. */
+  /** The environment variables that `kubectl` and `helm` need. */
   readonly environment: Readonly<Record<string, string>>
-  /** Runs kubectl or helm against this cluster; gives what it prints. Throws where it fails. */
+  /** Runs kubectl against this cluster and returns its output, or throws if it fails. `helm` works the same way. */
   kubectl(args: readonly string[], input?: string): Promise<string>
   helm(args: readonly string[]): Promise<string>
-  /** A network namespace with an address that no pod has had before, the cluster's name server and its services in reach. */
+  /** Creates a pod's network namespace, with a never-used address and access to the cluster's DNS and Services. */
   openPodNetwork(machine: Machine, podUid: string): Promise<PodNetwork>
-  /** A network namespace outside of the cluster: load balancers and node ports are in reach, no pods, services or names. */
+  /** Creates a network namespace outside the cluster. It reaches load balancers and node ports, but no pods, Services or DNS. */
   openOutsideNetwork(): Promise<PodNetwork>
-  /** The name server answers nobody until it is told to again. */
+  /** Makes the DNS server drop all queries, or resume responding. */
   silenceNames(silent: boolean): void
   stop(): Promise<void>
 }
 
-/** A machine of the cluster. What stands for its kubelet runs on it: follows `state`, and uses `api`. */
+/** A machine of the cluster. Its kubelet follows `state` and uses `api`. */
 export interface Machine {
   readonly name: string
   readonly zone: string
-  /** What its Node object says. Node ports are here, and port 10250 is that of its kubelet. */
+  /** The Node's address. It serves the node ports, and the kubelet on port 10250. */
   readonly address: string
-  /** Its disk: volumes, pods. */
+  /** The machine's disk, which holds its volumes and pods. */
   readonly directory: string
   readonly state: MachineState
-  /** The API server as this machine reaches it: requests and watches fail unless it is running. */
+  /** The machine's own API client, whose requests and watches fail unless `state` is `running`. */
   readonly api: KubeApi
   /**
-   * `cut off`: nothing passes between this machine and others, what runs on it goes on. `off`: the power is gone, every process in its pod
-   * networks is killed at once, and the networks are closed; nobody is told. Its disk stays.
+   * Changes the machine's state. `cut off` partitions it from the others while its processes keep running. `off` is a power loss: all
+   * processes in its pod networks are killed and the networks are closed, without notifying any peer. The disk survives.
    */
   become(state: MachineState): Promise<void>
   /**
-   * The network of the machine itself, for its kubelet, which finds `address` in it (`--node-ip`). The network's own address, by which the
-   * machine talks with others, is another each time.
+   * Opens the network namespace for the machine's kubelet, in which `address` is local (`--node-ip`). The namespace's own address,
+   * which is used for traffic to other machines, is new each time.
    */
   openNetwork(): Promise<PodNetwork>
-  /** Is called after each change of `state`. */
+  /** Registers a listener that is called after each change of `state`. */
   onChange(listener: (state: MachineState) => void): void
 }
 
@@ -53,16 +53,16 @@ export type MachineState = 'running' | 'cut off' | 'off'
 export interface PodNetwork {
   /** The name of the network namespace, for `ip netns exec`. */
   readonly namespace: string
-  /** Its file, for `nsenter --net=…`. */
+  /** The namespace's path, for `nsenter --net=…`. */
   readonly file: string
   readonly address: string
-  /** The text of /etc/resolv.conf, for a pod in this namespace of Kubernetes. */
+  /** Returns the contents of /etc/resolv.conf for a pod in this Kubernetes namespace. */
   resolvConf(kubeNamespace: string): string
   close(): Promise<void>
 }
 
 export interface KubeApi {
-  /** `path` is that of the URL: /api/v1/namespaces/default/pods/one */
+  /** `path` is a URL path, such as /api/v1/namespaces/default/pods/one. */
   get<T>(path: string): Promise<T>
   list<T>(path: string, query?: Readonly<Record<string, string>>): Promise<{ items: T[]; resourceVersion: string }>
   create<T>(path: string, object: unknown): Promise<T>
@@ -70,8 +70,8 @@ export interface KubeApi {
   patch<T>(path: string, changes: unknown): Promise<T>
   remove(path: string, query?: Readonly<Record<string, string>>): Promise<void>
   /**
-   * Calls with each object that there is, then with each change, until the signal aborts; then it resolves. A lost connection is opened
-   * again by itself, and what changed in the meantime is told, deletions too.
+   * Calls `onEvent` for each existing object and then for each change, and resolves when the signal aborts. It reconnects
+   * automatically and reports the changes that it missed, including deletions.
    */
   watch<T>(
     path: string,
@@ -81,11 +81,11 @@ export interface KubeApi {
   ): Promise<void>
 }
 
-/** What the API server answered instead of the object. `status` is that of HTTP, 0 where no answer came. */
+/** A failed API request. `status` is the HTTP status, or 0 if there was no response. */
 export class ApiError extends Error {
   override readonly name = 'ApiError'
   readonly status: number
-  /** Kubernetes' word for it: NotFound, AlreadyExists, Conflict … */
+  /** The Kubernetes status reason, such as NotFound, AlreadyExists or Conflict. */
   readonly reason: string
 
   constructor(status: number, reason: string, message: string) {

@@ -1,4 +1,4 @@
-// The test world tries itself: whatever scenarios build on is done here once, by small programs in place of containers.
+// A self-test of the test cluster. It exercises each feature that other scenarios rely on, with small programs instead of containers.
 
 import { spawn, type ChildProcess } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -18,7 +18,7 @@ interface Pod extends KubeObject {
   readonly spec: { readonly nodeName?: string }
 }
 
-/** A pod that has been placed; in its network a server says the pod's name. */
+/** A scheduled pod, simulated by a server in its network that responds with the pod's name. */
 interface Played {
   readonly name: string
   readonly uid: string
@@ -97,7 +97,7 @@ function manifests(): string {
   return JSON.stringify({ apiVersion: 'v1', kind: 'List', items })
 }
 
-/** Waits until the pod has a machine and its volume, then has it run, but not be ready. */
+/** Waits until the pod has a machine and its volume, then marks it as running but not ready. */
 async function play(plane: Plane, name: string): Promise<Played> {
   const pod = await waitFor(`${name} to be placed`, 20_000, async () => {
     const found = (await plane.api.list<Pod>(pods)).items.find((one) => one.metadata.name === name)
@@ -117,7 +117,7 @@ async function play(plane: Plane, name: string): Promise<Played> {
   return played
 }
 
-/** Ends with its network, or with the world. */
+/** Starts an HTTP server that responds with `name`. It exits with its network or the sandbox. */
 function serve(network: PodNetwork, name: string, at: number): ChildProcess {
   const program = `require('http').createServer((_, answer) => answer.end('${name}')).listen(${at})`
   const node = [process.execPath, '-e', program]
@@ -132,7 +132,7 @@ async function volumeOf(plane: Plane, pod: string): Promise<PersistentVolume> {
   return plane.api.get(`/api/v1/persistentvolumes/${claim.spec.volumeName}`)
 }
 
-/** The status that a kubelet gives. */
+/** Reports the pod's status, as a kubelet would. */
 async function say(plane: Plane, { name, network }: Played, ready: string): Promise<void> {
   const status = {
     phase: 'Running',
@@ -170,7 +170,7 @@ async function tryServices(plane: Plane, first: Played): Promise<void> {
   await outside.close()
 }
 
-/** As the API server asks it for `kubectl logs` and `kubectl exec`. */
+/** Checks that a kubelet is reachable at the address that the API server uses for `kubectl logs` and `kubectl exec`. */
 async function tryKubelet(machine: Machine): Promise<void> {
   const network = await machine.openNetwork()
   const kubelet = serve(network, 'kubelet', 10_250)
@@ -214,7 +214,7 @@ async function tryLost(plane: Plane, lost: Played): Promise<void> {
     throw new Error('the pod should be back on its machine, with another address')
 }
 
-/** What is true in the end is enough: the proxy and the names follow the cluster a moment later. */
+/** Polls until `ask` returns `wanted`, because kube-proxy and DNS lag briefly behind the cluster. */
 async function expect(what: string, wanted: string, ask: () => Promise<string>): Promise<void> {
   let got = ''
   try {
@@ -224,7 +224,7 @@ async function expect(what: string, wanted: string, ask: () => Promise<string>):
   }
 }
 
-/** What a pod's server says to somebody in this network. */
+/** Returns the response of a pod's server to a request from this network. */
 function ask(from: PodNetwork, host: string, at = port): Promise<string> {
   return inside(
     from,
@@ -242,7 +242,7 @@ resolver.resolve4('${name}').then(String, ({ code }) => code).then(say)`,
   )
 }
 
-/** The program calls `say` with its result. */
+/** Runs a script in the network namespace, and returns the value that it passes to `say`. */
 async function inside(network: PodNetwork, program: string): Promise<string> {
   const say = 'const say = (result) => { console.log(result); process.exit() }'
   const node = [process.execPath, '-e', `${say}\n${program}`]

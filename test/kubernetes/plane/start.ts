@@ -1,4 +1,4 @@
-// Puts the test world together: network, control plane, machines, volumes, load balancers and names.
+// Assembles the test cluster: network, control plane, machines, volumes, load balancers and DNS.
 
 import { mkdirSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -20,24 +20,24 @@ import type { KubeApi, Machine, Plane } from './plane.ts'
 import { createStorageClasses, provisionVolumes } from './volumes.ts'
 
 export interface PlaneOptions {
-  /** Each of them is in the zone of its place here; default: three machines in three zones. */
+  /** The zone of each machine. The default is three machines in three zones. */
   readonly zones?: readonly string[]
-  /** How the cluster's names end; default cluster.local, as almost everywhere. */
+  /** The cluster's DNS domain. The default is cluster.local. */
   readonly domain?: string
-  /** For how long clients may remember a name's address; default 5, CoreDNS's own (kubeadm says 30). */
+  /** The TTL of DNS records. The default is 5, as in CoreDNS (kubeadm configures 30). */
   readonly namesTtlSeconds?: number
-  /** A machine that gives no sign of life counts as lost after so long; default 50, as in Kubernetes. */
+  /** How long a machine may miss heartbeats before it is considered lost. The default is 50, as in Kubernetes. */
   readonly machineGraceSeconds?: number
-  /** Pods leave a lost machine after so long; default 300, as in Kubernetes. */
+  /** How long until pods are evicted from a lost machine. The default is 300, as in Kubernetes. */
   readonly evictionSeconds?: number
-  /** The machines have kubelets, which register them and give their signs of life. Without, the plane itself says that all is well. */
+  /** If true, real kubelets register the machines and send heartbeats. Otherwise the test cluster fakes both. */
   readonly kubelets?: boolean
 }
 
 const dnsPort = 53
 const proxyLimitMs = 30_000
 
-/** Starts a plane in the world that this process is in (`runInWorld`). */
+/** Starts a test cluster. The process must be in a sandbox (`runInWorld`). */
 export async function startPlane(options: PlaneOptions = {}): Promise<Plane> {
   const directory = worldDirectory()
   if (directory === undefined) throw new Error('a plane starts only in a world of its own')
@@ -68,7 +68,7 @@ export async function startPlane(options: PlaneOptions = {}): Promise<Plane> {
 
   const environment = {
     PATH: `${programs}:${process.env['PATH'] ?? ''}`,
-    HOME: directory, // for what Helm and kubectl keep
+    HOME: directory, // for the caches of Helm and kubectl
     KUBECONFIG: control.kubeconfig,
   }
   const tool = async (name: string, args: readonly string[], input = ''): Promise<string> => {
@@ -103,7 +103,7 @@ function indexOf(machines: readonly TestMachine[], wanted: Machine): number {
   return index
 }
 
-/** The name server follows the cluster, and is a service of it: pods ask the service's address. */
+/** Starts the DNS server, which watches the cluster and is exposed to pods as a Service. */
 async function startNames(api: KubeApi, domain: string, ttlSeconds: number, signal: AbortSignal): Promise<NameServer> {
   const names = new ClusterNames(domain)
   const balancers = new LoadBalancers(api)

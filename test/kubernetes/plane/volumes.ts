@@ -1,11 +1,11 @@
-// Volumes for claims, made as a provisioner of a real cluster makes them: once the scheduler has chosen a machine for the first pod.
+// Provisions volumes for claims like a real provisioner, after the scheduler has chosen a machine for the first pod.
 
 import { mkdirSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import type { PersistentVolume, VolumeClaim } from './objects.ts'
 import { ApiError, type KubeApi, type Machine } from './plane.ts'
 
-/** `local`, the default, is a disk in the machine, lost with it; `attached` is one that any machine can have. */
+/** Storage classes: `local` (the default) is lost with its machine, and `attached` can be mounted on any machine. */
 const classes = ['local', 'attached'] as const
 const provisionerOf = (className: string): string => `volumes.test/${className}`
 const volumesPath = '/api/v1/persistentvolumes'
@@ -28,7 +28,7 @@ export async function createStorageClasses(api: KubeApi): Promise<void> {
 export interface ProvisionerOptions {
   readonly api: KubeApi
   readonly machines: readonly Machine[]
-  /** Where attached disks are. */
+  /** The directory that holds the `attached` volumes. */
   readonly directory: string
 }
 
@@ -92,7 +92,7 @@ async function reclaim(api: KubeApi, volume: PersistentVolume): Promise<void> {
   await api.remove(`${volumesPath}/${volume.metadata.name}`)
 }
 
-/** A volume that is there already, or already gone, is as it should be. */
+/** Ignores the errors for a volume that already exists (409) or is already deleted (404). */
 function settle(work: Promise<void>): void {
   work.catch((error: unknown) => {
     if (!(error instanceof ApiError) || (error.status !== 404 && error.status !== 409)) throw error

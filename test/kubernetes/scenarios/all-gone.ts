@@ -1,4 +1,4 @@
-// All pods go at once, as when a cluster of Kubernetes is moved or loses its power, and come back with new addresses and the old disks.
+// All pods are deleted at once, as in a Kubernetes migration or power loss, and return with new addresses and their old disks.
 
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import type { Shaking } from './shaking.ts'
@@ -18,7 +18,7 @@ export const allGone: Shaking = {
       const names = before.map(({ metadata }) => metadata.name)
       await installation.deletePods(names, isKilled)
       await installation.untilEnded(before, restartMsMax)
-      // Clients that were there may wait for up to ten seconds before they try again, so this is a new one.
+      // Probe with a new client, because existing ones may back off for up to ten seconds.
       const written = installation.probe(restartMsMax).then(nowMs)
       const startedMs = await installation.untilReplaced(before, restartMsMax)
       installation.figures.add(recovery, Math.max(0, (await written) - startedMs))

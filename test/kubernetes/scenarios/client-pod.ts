@@ -1,4 +1,4 @@
-// Where clients run: in a network as a pod has it, so that they find nodes by the cluster's names and addresses, as users' pods do.
+// Runs clients in a pod network, so that they reach the nodes through cluster DNS and addresses, as users' pods do.
 
 import { realpathSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -18,7 +18,7 @@ export class ClientPod {
     this.#names = names
   }
 
-  /** On the network of this machine: with it, the clients are cut off, and without its power they end. */
+  /** Opens a pod network on this machine. The clients are partitioned with the machine, and die if it loses power. */
   static async open(plane: Plane, machine: Machine, name: string): Promise<ClientPod> {
     const network = await plane.openPodNetwork(machine, name)
     const names = path.join(plane.directory, `${network.namespace}.resolv.conf`)
@@ -26,7 +26,7 @@ export class ClientPod {
     return new ClientPod(network, names)
   }
 
-  /** The command that runs this one here. */
+  /** Wraps a command so that it runs in this pod's network. */
   command(command: Command): Command {
     const there = realpathSync('/etc/resolv.conf')
     const script = 'mount --bind "$1" "$2" && shift 2 && exec "$@"'

@@ -1,4 +1,5 @@
-// What the containers of a release say, kept beyond their pods, and when each was started: Kubernetes itself tells that to the second only.
+// Keeps the logs of a release's containers after their pods are deleted, and records their start times, which Kubernetes reports only
+// to the second.
 
 import { existsSync, linkSync, mkdirSync, statSync } from 'node:fs'
 import path from 'node:path'
@@ -18,7 +19,7 @@ export interface ContainerRun {
   readonly pod: string
   readonly podUid: string
   readonly startedMs: number
-  /** Lines as a kubelet writes them: time, stream, and what was said. */
+  /** The log file, in the kubelet's format: time, stream and text on each line. */
   readonly file: string
 }
 
@@ -36,7 +37,7 @@ export class ContainerLogs {
     void plane.api.watch<Pod>(pods, onPod, signal, { labelSelector })
   }
 
-  /** All so far, the latest last. */
+  /** All container runs so far, ordered by start time. */
   get runs(): ContainerRun[] {
     return [...this.#runs.values()].toSorted((a, b) => a.startedMs - b.startedMs)
   }
@@ -50,7 +51,7 @@ export class ContainerLogs {
       const there = path.join(machine.directory, ...place)
       const file = path.join(this.#directory, `${pod}-${uid.slice(0, 8)}-${restartCount}.log`)
       if (this.#runs.has(file) || !existsSync(there)) continue
-      linkSync(there, file) // the kubelet removes its own with the pod
+      linkSync(there, file) // a hard link survives the kubelet's deletion of the log
       this.#runs.set(file, { pod, podUid: uid, startedMs: statSync(file).birthtimeMs, file })
     }
   }

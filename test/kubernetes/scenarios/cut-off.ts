@@ -1,5 +1,4 @@
-// What goes wrong in the network: a machine is cut off for so long that Kubernetes gives up its pod, and the name server falls silent
-// while pods get new addresses.
+// Network faults: a machine is partitioned until Kubernetes evicts its pod, and DNS stops responding while pods get new addresses.
 
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import type { Scenario } from '../scenario.ts'

@@ -1,5 +1,5 @@
-// Machines are emptied for maintenance, as `kubectl drain` does it: pods are asked to leave, and the disruption budget says when they may.
-// Their disks are in the machines, so they come back when the machines do.
+// Machines are drained with `kubectl drain`, which evicts pods as the disruption budget allows. The volumes are local, so the pods
+// return when their machines do.
 
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import type { Plane } from '../plane/plane.ts'
@@ -34,7 +34,7 @@ export const drain: Scenario = {
   },
 }
 
-/** Resolves when the machine takes pods again. */
+/** Drains the machine, waits, and uncordons it. */
 async function maintain(plane: Plane, machine: string): Promise<void> {
   const forced = ['--ignore-daemonsets', '--delete-emptydir-data', `--timeout=${drainSeconds}s`]
   await plane.kubectl(['drain', machine, ...forced])

@@ -1,4 +1,4 @@
-// Images as archives for the machines, each made once: today's from the Dockerfile, and the same with a released build in it.
+// Builds cached image archives for the machines: the current image from the Dockerfile, and variants that contain a released build.
 
 import {
   cpSync,
@@ -29,7 +29,7 @@ export interface PodImage {
 export const repository = 'chronik'
 export const todaysTag = 'today'
 
-/** Of this checkout. */
+/** Returns the image of this checkout. */
 export async function todaysImage(): Promise<PodImage> {
   const root = await imageRoot()
   return archived(todaysTag, root, () => Promise.resolve(root.directory))
@@ -39,7 +39,7 @@ export const firstReleaseImage = (): Promise<PodImage> => imageOf(FIRST_RELEASE)
 export const release02Image = (): Promise<PodImage> => imageOf(RELEASE_0_2)
 export const latestReleaseImage = (): Promise<PodImage> => imageOf(LATEST_RELEASE)
 
-/** Today's image with the program of a release. */
+/** Returns the current image with its program replaced by a released build. */
 async function imageOf(release: Release): Promise<PodImage> {
   const root = await imageRoot()
   return archived(release.version, root, async (staging) => {
@@ -50,7 +50,7 @@ async function imageOf(release: Release): Promise<PodImage> {
   })
 }
 
-/** `make` gives the root file system; it may use the directory that it is given. */
+/** Writes the archive unless it is cached. `make` returns the root file system, and may use the staging directory. */
 async function archived(tag: string, root: ImageRoot, make: (staging: string) => Promise<string>): Promise<PodImage> {
   mkdirSync(cache, { recursive: true })
   const name = `${tag}-${path.basename(root.directory)}.tar`
@@ -84,7 +84,7 @@ interface Manifest {
   readonly dependencies: Readonly<Record<string, string>>
 }
 
-/** Settings that the chart gives to every node, and the first release refuses. Nobody ran it by a chart. */
+/** Settings that the chart passes to every node but that the first release, which had no chart, rejects. */
 const unknownSettings = ['chronik.stop.wait.ms']
 
 function takeProgram(release: Release, target: string): void {
@@ -97,7 +97,7 @@ function takeProgram(release: Release, target: string): void {
   }
   const manifest = readFileSync(path.join(build, 'package.json'), 'utf8')
   const { dependencies } = JSON.parse(manifest) as Manifest
-  // Packages with parts for each processor have these beside them.
+  // Copy whole npm scopes, because native packages keep their per-CPU binaries in sibling packages.
   const folders = Object.keys(dependencies).map((name) => name.replace(/^(@[^/]+)\/.*/, '$1'))
   for (const name of folders) {
     const from = path.join(build, 'node_modules', name)

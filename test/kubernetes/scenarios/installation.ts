@@ -1,5 +1,5 @@
-// The chart, installed in a test world whose machines run real kubelets, with clients that write and read meanwhile. At the end all that
-// they were told is compared with what is there.
+// The chart installed on a test cluster with real kubelets, with clients that produce and consume throughout. At the end, the
+// clients' history is checked against the topic's contents.
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -31,7 +31,7 @@ export const release = 'chronik'
 const domain = `${kubeNamespace}.svc.cluster.local`
 const where = { bootstrap: `${release}.${domain}:9092`, topic, partitions: 6 }
 const recordBytes = 200
-/** How long a client tries to deliver a record. Longer than any outage here, so what fails was refused for good. */
+/** The producer's delivery timeout. It exceeds every outage here, so any failure is a permanent rejection. */
 const deliveryMs = 120_000
 const rolloutSeconds = 300
 const podsPath = `/api/v1/namespaces/${kubeNamespace}/pods`
@@ -39,7 +39,7 @@ const labelSelector = `app.kubernetes.io/instance=${release}`
 const members = 2
 const problemsShown = 12
 
-/** Of the chart, as in values.yaml. */
+/** Helm chart values, as in values.yaml. */
 export type Values = Readonly<Record<string, unknown>>
 
 export class Installation {
@@ -68,7 +68,7 @@ export class Installation {
     this.#recorder = new Recorder(() => nowMs() - startedMs)
   }
 
-  /** Starts the machines and installs the first of these images; resolves when the cluster is whole and clients are at work. */
+  /** Starts the machines and installs the first image. Resolves when the cluster is healthy and the clients are running. */
   static async begin(
     stage: Stage,
     images: readonly [PodImage, ...PodImage[]],
@@ -89,18 +89,18 @@ export class Installation {
     return installation
   }
 
-  /** `helm upgrade` with these values beside the present ones; resolves as soon as all pods are of them and ready. */
+  /** Runs `helm upgrade` with these values merged into the current ones, and waits until all pods are updated and ready. */
   change(values: Values): Promise<void> {
     return this.tell(values, ['--wait', `--timeout=${rolloutSeconds}s`])
   }
 
-  /** The same without waiting for anything, unless `flags` say so. */
+  /** Like `change`, but does not wait unless `flags` say so. */
   async tell(values: Values, flags: readonly string[] = []): Promise<void> {
     this.#values = { ...this.#values, ...values }
     const file = path.join(this.#stage.plane.directory, 'values.json')
     writeFileSync(file, JSON.stringify(this.#values))
     const { helm, directory } = this.#stage.plane
-    // Released builds don't know the flags of today's chart.
+    // Use the release's own chart, because released builds do not know the current chart's flags.
     const { tag } = this.#values['image'] as { readonly tag: string }
     const released = findRelease(tag)
     const matching = released === undefined ? chart : releasedChart(directory, released)
@@ -112,7 +112,7 @@ export class Installation {
     return this.kubectl(['exec', `${release}-0`, '--', 'chronik', ...command.split(' ')])
   }
 
-  /** As an operator does it by hand. */
+  /** Runs `kubectl rollout restart`, and waits until all pods are ready. */
   async restartAll(): Promise<void> {
     const { plane } = this.#stage
     await plane.kubectl(['rollout', 'restart', `statefulset/${release}`])
@@ -129,18 +129,18 @@ export class Installation {
     return items.toSorted((a, b) => a.metadata.name.localeCompare(b.metadata.name))
   }
 
-  /** Resolves when that is asked for. `isKilled`: without time to stop. */
+  /** Requests the deletion without waiting for it. With `isKilled`, the pods get no grace period. */
   async deletePods(names: readonly string[], isKilled = false): Promise<void> {
     const how = isKilled ? ['--grace-period=0', '--force'] : []
     await this.#stage.plane.kubectl(['delete', 'pod', ...names, '--wait=false', ...how])
   }
 
-  /** What `kubectl` prints. Rejects where it fails. */
+  /** Runs `kubectl` and returns its output. Rejects if it fails. */
   kubectl(args: readonly string[]): Promise<string> {
     return this.#stage.plane.kubectl(args)
   }
 
-  /** Waits until nothing runs in these pods, which may be longer than Kubernetes knows of them. */
+  /** Waits until these pods' containers have exited, which may be after Kubernetes has deleted the pods. */
   async untilEnded(pods: readonly Pod[], timeoutMs: number): Promise<void> {
     const uids = new Set(pods.map(({ metadata }) => metadata.uid))
     await waitFor('pods to end', timeoutMs, () => {
@@ -149,7 +149,7 @@ export class Installation {
     })
   }
 
-  /** Resolves when a client that starts at this moment, and knows the nodes, is told that a record is written. */
+  /** Starts a new client that bootstraps from all nodes, and resolves when its record is acknowledged. */
   async probe(timeoutMs: number): Promise<void> {
     const hosts = [0, 1, 2].map((node) => `${release}-${node}.${domain}:9092`)
     const name = `probe-${++this.#probes}`
@@ -157,7 +157,7 @@ export class Installation {
     await probe(this.#env, this.#recorder, { ...at, name, timeoutMs })
   }
 
-  /** Waits until each of these pods has a successor whose container runs; gives when the last was started. */
+  /** Waits until each pod has a running replacement, and returns the start time of the last one. */
   async untilReplaced(pods: readonly Pod[], timeoutMs: number): Promise<number> {
     const gone = new Set(pods.map(({ metadata }) => metadata.uid))
     return waitFor('new pods to run', timeoutMs, async () => {
@@ -172,12 +172,12 @@ export class Installation {
     })
   }
 
-  /** What clients were told so far, in the order in which the records were sent. */
+  /** The outcome of each record produced so far, in send order. */
   get deliveries(): readonly Delivery[] {
     return this.#driver?.deliveries ?? []
   }
 
-  /** Does something to the cluster, and notes for how long no client was answered meanwhile. */
+  /** Runs a disruption, and records how long the cluster was unavailable to clients during it. */
   async shake(what: string, body: () => Promise<void>): Promise<void> {
     const fromMs = nowMs()
     await body()
@@ -197,7 +197,7 @@ export class Installation {
     if (this.#problems.length <= problemsShown) this.#stage.say(`PROBLEM ${text}`)
   }
 
-  /** Ends the clients and compares; throws where anything was wrong. */
+  /** Stops the clients and checks their history. Throws if there were any problems. */
   async judge(): Promise<void> {
     await this.#load?.stop()
     await this.#group?.finish()

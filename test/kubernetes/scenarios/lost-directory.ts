@@ -1,13 +1,13 @@
-// What an operator looks for when a node has lost its disk.
+// Finds the id of the lost data directory in a node's log, as an operator would after a disk loss.
 
 import { waitFor } from '../../../harness/wait.ts'
 import type { Installation } from './installation.ts'
 
 const limitMs = 240_000
 
-/** The name that the node on the empty disk says before it ends, of the directory that the cluster knows in its place. */
+/** Waits until the node refuses to start on its empty disk, and returns the id of the data directory that the cluster expects. */
 export function lostDirectory(installation: Installation, name: string): Promise<string> {
-  // Kubernetes may have removed the container that ended, and the next one has not said it yet.
+  // Read both logs, because Kubernetes may have removed the exited container before the next one has logged the message.
   const logs = (...which: readonly string[]): Promise<string> =>
     installation.kubectl(['logs', name, ...which]).catch(() => '')
   return waitFor(`${name} to refuse the empty disk`, limitMs, async () => {

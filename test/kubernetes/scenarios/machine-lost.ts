@@ -1,6 +1,5 @@
-// A machine loses its power under load, and nobody can say whether it will come back. Operators do what Kubernetes' documentation tells
-// them, and the node runs again on a spare machine: with its volume where that can be had from there, on an empty disk where it was in
-// the machine.
+// A machine loses power under load and may never return. After the steps in Kubernetes' documentation, the node restarts on a spare
+// machine: with its volume if that is attachable, or on an empty disk if the volume was local.
 
 import { waitFor } from '../../../harness/wait.ts'
 import type { Kubelet } from '../kubelet/kubelet.ts'
@@ -14,7 +13,7 @@ import { lostDirectory } from './lost-directory.ts'
 import { provideMachines } from './needs.ts'
 
 const limitMs = 240_000
-/** One machine more than nodes. */
+/** One spare machine in addition to the three that run nodes. */
 const plane = { kubelets: true, zones: ['zone-a', 'zone-b', 'zone-c', 'zone-c'] }
 const gone = 'node.kubernetes.io/out-of-service'
 
@@ -62,14 +61,14 @@ export const diskLost: Scenario = {
       const directory = await lostDirectory(installation, name)
       stage.say(`${name} asks for the directory ${directory}`)
       await installation.tell({ lostDirectories: [directory] })
-      await installation.deletePods([name]) // it would start again by itself, but after a pause
+      await installation.deletePods([name]) // skips the crash loop backoff
       await installation.untilReady()
     })
     await installation.judge()
   },
 }
 
-/** A pod whose machine has no clients on it: another one in each round. */
+/** Picks a pod on a machine without clients, a different one in each round. */
 async function victim(installation: Installation, round: number): Promise<{ pod: Pod; kubelet: Kubelet }> {
   const [, ...others] = installation.kubelets
   const candidates = (await installation.pods()).flatMap((pod) => {

@@ -1,4 +1,4 @@
-// What scenarios with pods need beside the control plane.
+// Installs what scenarios with pods need besides the control plane.
 
 import { provide } from '../../../harness/install/provide.ts'
 import { provideImageTools } from '../../image/base.ts'
@@ -6,7 +6,7 @@ import { imageStore } from '../kubelet/image-store.ts'
 import { installContainerPrograms } from '../kubelet/install.ts'
 import { todaysImage, type PodImage } from './images.ts'
 
-/** Returns undefined when it is there, else why it can't be. */
+/** Installs the container tools and builds the images. Returns undefined on success, or the reason for the failure. */
 export async function provideMachines(
   images: readonly (() => Promise<PodImage>)[] = [todaysImage],
 ): Promise<string | undefined> {

@@ -1,12 +1,12 @@
-// Single pods are restarted in every order: each when the last one is back, then two of them at about the same time. Of those, the second
-// stays until the first is back, so that the cluster goes on.
+// Restarts single pods in every order: first one at a time, then two at nearly the same time. In the latter case, the second pod
+// delays its shutdown until the first is back, so that the cluster stays available.
 
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { release } from './installation.ts'
 import type { Shaking } from './shaking.ts'
 
 const restartMsMax = 120_000
-/** Between two deletions that overlap. */
+/** The delays between two overlapping pod deletions. */
 const gapsMs = [0, 500, 2_000] as const
 
 const all = permutations([0, 1, 2])

@@ -1,4 +1,4 @@
-// A round of each scenario in one cluster, since most of the time would go into making others.
+// Runs one round of several scenarios on a single cluster, because creating a cluster for each would take most of the time.
 
 import { allGone } from './all-gone.ts'
 import { firstReleaseImage, todaysImage } from './images.ts'

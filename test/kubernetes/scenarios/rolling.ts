@@ -1,4 +1,4 @@
-// What happens to a cluster most often: all pods are replaced one after the other, by hand and by an upgrade of the chart.
+// Rolling restarts, the most common operation: one by `kubectl rollout restart`, and one by `helm upgrade`.
 
 import type { Shaking } from './shaking.ts'
 

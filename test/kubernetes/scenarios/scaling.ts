@@ -8,7 +8,7 @@ import { type Installation, release, topic } from './installation.ts'
 import type { Shaking } from './shaking.ts'
 import { become } from './upgrade.ts'
 
-/** There are only three machines. */
+/** Chart values that let pods share a machine, because there are only three. */
 export const sharedMachines = {
   spread: { machines: 'preferred' },
   resources: { requests: { cpu: '100m', memory: '512Mi' } },
@@ -17,7 +17,7 @@ export const sharedMachines = {
 export const scaling: Shaking = {
   name: 'scaling',
   about: '1 → 3 → 5 → 3 → 5 nodes, then two pods are dropped without a removal: no produce fails',
-  // A dropped pod that its partitions need would keep serving for five minutes.
+  // Shorten the shutdown wait, because a removed pod that its partitions still need would keep serving for five minutes.
   values: { ...sharedMachines, nodes: 1, config: { 'chronik.stop.wait.ms': 5_000 } },
   async round(installation, number) {
     if (number === 0) for (const nodes of [3, 5]) await grow(installation, nodes)
@@ -90,7 +90,7 @@ async function scale(installation: Installation, nodes: number, steps: () => Pro
   )
 }
 
-/** What Argo CD does if `nodes` is lowered first: the chart can't refuse it there. */
+/** Scales down without draining, as Argo CD does if `nodes` is lowered first. The chart can't prevent that there. */
 async function dropPods(installation: Installation): Promise<void> {
   const ids = async () => (await members(installation)).map(({ nodeId }) => nodeId)
   const before = await ids()

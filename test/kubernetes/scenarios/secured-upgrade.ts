@@ -63,7 +63,7 @@ function secretOf(plane: Plane, secret: string, key: string): Promise<string> {
   return plane.kubectl(['get', 'secret', `${release}-${secret}`, template])
 }
 
-/** As the ServiceMonitor has Prometheus do it: at a pod's address, with the service's name and the chart's CA. */
+/** Scrapes like Prometheus with the ServiceMonitor: by pod address, with the service's name and the chart's CA for TLS. */
 async function scrape(
   plane: Plane,
   headers: Readonly<Record<string, string>> = {},

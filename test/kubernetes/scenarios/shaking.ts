@@ -1,4 +1,4 @@
-// What most scenarios are: a cluster under load, to which the same happens in each round.
+// The common form of a scenario: a cluster under load that gets the same disruption in each round.
 
 import type { Scenario } from '../scenario.ts'
 import { todaysImage, type PodImage } from './images.ts'
@@ -9,10 +9,10 @@ export interface Shaking {
   readonly name: string
   /** One line for --list. */
   readonly about: string
-  /** The first is installed; default: today's alone. */
+  /** The available images, of which the first is installed. The default is only the current build's. */
   readonly images?: readonly [() => Promise<PodImage>, ...(() => Promise<PodImage>)[]]
   readonly values?: Values
-  /** Bars for figures, by their names. Nothing else should run on the machine then. */
+  /** Upper limits for measured times, by metric name. They assume an otherwise idle host. */
   readonly msAtMost?: Readonly<Record<string, number>>
   /** Leaves the cluster healthy, and ready for the next round. `number` begins at 0. */
   round(installation: Installation, number: number): Promise<void>

@@ -1,4 +1,4 @@
-// A released build becomes today's and goes back, each with its own chart and image.
+// Upgrades a released build to the current one and downgrades it again, each with its own chart and image.
 
 import { LATEST_RELEASE } from '../../../harness/released/releases.ts'
 import { firstReleaseImage, latestReleaseImage, repository, todaysImage, type PodImage } from './images.ts'

@@ -1,5 +1,5 @@
-// The disk of one node is lost for good: its claim is made anew, and the node takes part again once it is told which directory is gone
-// (docs/operations/kubernetes.md, "A lost disk").
+// One node loses its disk permanently. Its claim is recreated, and the node rejoins once it is configured with the lost directory's
+// id (docs/operations/kubernetes.md, "A lost disk").
 
 import { release } from './installation.ts'
 import { lostDirectory } from './lost-directory.ts'
@@ -15,7 +15,7 @@ export const volumeLost: Shaking = {
       await installation.deletePods([pod])
       const directory = await lostDirectory(installation, pod)
       await installation.tell({ lostDirectories: [directory] })
-      await installation.deletePods([pod]) // it would start again by itself, but after a pause
+      await installation.deletePods([pod]) // skips the crash loop backoff
       const other = `${release}-${(number + 1) % 3}`
       await installation.kubectl(['exec', other, '--', 'chronik', 'cluster', 'wait'])
       await installation.untilReady()

@@ -1,4 +1,4 @@
-// What a disk does that says "synced" too early: the newest frames of the journal are zeros when the node starts.
+// Imitates a disk that reports a sync too early: the newest journal frames are zeros when the node starts.
 
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'

@@ -1,9 +1,9 @@
-// Shows that chaos can fail: starts clusters whose nodes have a planted error each, and sees that it is found and named.
+// Proves that chaos runs can fail: starts clusters with a planted bug, and checks that the bug is detected and reported.
 //
-//   npm run chaos-bugs                    each of them
+//   npm run chaos-bugs                    all bugs
 //   npm run chaos-bugs -- --bug NAME
 //
-// A run may miss an error by luck; it then has more tries with other seeds. The exit code is 0 only if every one was named.
+// A run may miss a bug by chance, so it is retried with other seeds. The exit code is 0 only if every bug was reported.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -24,7 +24,7 @@ const { values } = commandLine(import.meta.filename, { options: { bug: { type: '
 
 const nobody: LiveView = { phase() {}, progress() {}, note() {}, done() {} }
 
-/** What found it; empty: nothing did. */
+/** Returns the violations that revealed the bug, or an empty list if it went undetected. */
 async function hunt(bug: PlantedBug): Promise<string[]> {
   if (bug.scenario === undefined) return bySimulator(bug.name)
   for (let seed = 1; seed <= TRIES; seed++) {

@@ -1,4 +1,4 @@
-// Loaded into a node's process before its program (`node --import plant.ts?NAME`): plants the error of that name.
+// Preloaded into a node's process (`node --import plant.ts?NAME`) to plant the bug of that name.
 
 import { plantedBugs } from './planted.ts'
 

@@ -1,5 +1,5 @@
-// Errors of the worst kinds, and who has to find each: a chaos run whose nodes have it, or the simulator. None of this is in the
-// package, and no switch there leads here.
+// Severe bugs that are planted on purpose, each of which a chaos run or the simulator must detect. None of this code is in the
+// published package, and no option there enables it.
 
 import { ProducerTracker } from '../../../src/partition/producers/producer-tracker.ts'
 import { SequenceValidator } from '../../../src/partition/producers/sequence-validator.ts'
@@ -12,9 +12,9 @@ import { abortSomeCommits, listNoAborted } from './transaction-bugs.ts'
 export interface PlantedBug {
   readonly name: string
   readonly what: string
-  /** A scenario of chaos; undefined: the simulator finds it, under the same name. */
+  /** The chaos scenario that detects the bug. Undefined if the simulator detects it, under the same name. */
   readonly scenario?: string
-  /** Into this process, before the node starts. `data`: where it keeps its data. */
+  /** Plants the bug in this process before the node starts. `data` is the node's data directory. */
   readonly plant?: (data: string) => Promise<void> | void
 }
 
@@ -64,7 +64,7 @@ function asInSimulator(name: string): void {
   bug.plant(new Prng(name))
 }
 
-/** One batch in four comes "too early", and whatever its sequence is, the next one is welcome. */
+/** Rejects one batch in four as if producer state were still loading, and accepts the next one whatever its sequence. */
 function takeInAnyOrder(): void {
   const chance = new Prng('order')
   replaceGetter(ProducerTracker.prototype, 'isLoaded', (_self, original) => {

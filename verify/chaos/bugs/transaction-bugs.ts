@@ -15,7 +15,7 @@ export function listNoAborted(): void {
   }
 }
 
-/** The choice depends on the producer's epoch alone, so that a repeated request meets the same fate. */
+/** The choice depends only on the producer's epoch, so a retried request gets the same result. */
 export function abortSomeCommits(): void {
   const format = endTxn.request
   const read = format.read.bind(format)

@@ -1,4 +1,4 @@
-// Several nodes killed in the same moment, under load: so many that no majority is left, and all of them.
+// Scenarios that kill several nodes simultaneously under load: a majority of them, or all.
 
 import { describeDelivery } from '../../../harness/load/judged.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
@@ -65,7 +65,7 @@ async function startAgain(bench: Bench, driver: Driver, ids: readonly number[]):
   const startedMs = nowMs()
   const starting = ids.map((id) => bench.cluster.start(id))
   const whole = bench.whole(RETURN_MS_MAX, ids)
-  void over(whole) // its failure counts when it is waited for
+  void over(whole) // a rejection surfaces when the promise is awaited
   const firstMs = await bench.probe(0, bench.cluster.ids, RETURN_MS_MAX)
   bench.figures.add('first acknowledgement of a client started with the nodes', firstMs)
   await Promise.all(starting)

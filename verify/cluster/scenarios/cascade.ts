@@ -1,6 +1,5 @@
-// One node after the other is killed, with records sent in between, until none is left; then all are started again. While a
-// majority runs, every record is acknowledged; without one, none is, and each fails clearly in time. In the end everything
-// acknowledged is there.
+// Kills the nodes one by one, producing in between, until none is left, and then restarts them all. While a majority runs, every
+// record must be acknowledged. Without one, every record must fail in time with a clear error. No acknowledged record may be lost.
 
 import { describeDelivery } from '../../../harness/load/judged.ts'
 import { TOPIC, type Bench } from '../bench.ts'
@@ -14,7 +13,7 @@ import type { Scenario } from '../scenario.ts'
 const PER_PHASE = 50
 const RATE = 100
 const TIMEOUT_MS = 10_000
-/** A failure may come so much after the client's own limit. */
+/** How long after the client's own timeout a failure may be reported. */
 const LATE_MS_MAX = 3_000
 const WAITING_FAILS_MS_MAX = 2_000
 const BROKER_TIMEOUT_MS = 30_000
@@ -79,7 +78,7 @@ function isMajority(up: number, all: number): boolean {
   return up > all / 2
 }
 
-/** The cells of a phase, and complaints about what should not be. */
+/** Returns the table row of a phase, and reports any violations as problems. */
 function judge(bench: Bench, what: string, up: number, deliveries: readonly Delivery[]): Row {
   const all = bench.cluster.ids.length
   const acknowledged = deliveries.filter(({ outcome }) => outcome === 'ok')
@@ -106,8 +105,8 @@ function judge(bench: Bench, what: string, up: number, deliveries: readonly Deli
 }
 
 /**
- * Connections to those that will be left; what it returns sends each a record of every partition the moment the majority is
- * lost, with a long timeout, and sees that each fails soon.
+ * Connects to the nodes that will survive. The returned function, called when the majority is lost, sends each of them a record for
+ * every partition with a long timeout, and checks that every request fails fast.
  */
 async function waitingRequests(bench: Bench, killed: number): Promise<() => Promise<void>> {
   const left = bench.cluster.up.filter((id) => id !== killed)

@@ -1,6 +1,5 @@
-// A leader that does not know that it is none any more: stopped (SIGSTOP) and going on later (SIGCONT), or cut off from the other
-// nodes, in both directions or one, while clients still reach it. Another one rises; the old one acknowledges nothing
-// and tells nothing that is out of date.
+// Scenarios with a stale leader: it is paused (SIGSTOP, later SIGCONT), or partitioned from the other nodes in one or both directions
+// while clients still reach it. A new leader must be elected, and the old one must neither acknowledge writes nor serve stale reads.
 
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { nextAcknowledgement, TOPIC, type Bench } from '../bench.ts'
@@ -89,9 +88,9 @@ async function once(bench: Bench, driver: Driver, fault: Fault): Promise<void> {
   const direct = await Direct.open(bench.env, at, bench.recorder, TOPIC, bench.name('direct'))
   const cutMs = nowMs()
   fault.begin(bench, old)
-  // It knows the nodes that work; how soon a client gives up one that does not answer is the client's affair.
+  // The probe bootstraps only from healthy nodes, because how soon a client abandons an unresponsive node is up to the client.
   const probing = bench.probe(PARTITION, others(bench, old))
-  void over(probing) // its failure counts when it is waited for
+  void over(probing) // a rejection surfaces when the promise is awaited
   const risen = await bench.monitor.when(
     `a leader other than ${old}, which is ${fault.name}`,
     cutMs,
@@ -101,7 +100,7 @@ async function once(bench: Bench, driver: Driver, fault: Fault): Promise<void> {
   const probedMs = await probing
   figures.add(`${fault.name}: new leader`, risen.atMs - cutMs)
   figures.add(`${fault.name}: first acknowledgement of a client started then`, probedMs)
-  // Sent while the old leader can't know what happened meanwhile; answered whenever it can.
+  // These requests are sent while the old leader can't know that it was replaced. It responds whenever it can.
   const known = highestAcknowledged(driver) + 1
   const asked = [
     direct.produce(PARTITION, BROKER_TIMEOUT_MS),
@@ -135,7 +134,7 @@ function highestAcknowledged(driver: Driver): number {
   return highest
 }
 
-/** Whatever it acknowledged in spite of all must be there in the end, which the history tells. */
+/** Checks the old leader's responses. If it did acknowledge a record, the history check requires that record to survive. */
 function judgeOld(
   bench: Bench,
   old: number,

@@ -1,5 +1,6 @@
-// Partitions whose replicas are dead while the cluster lives: with one replica, and with three on five nodes. What can't be
-// written fails clearly in time, the rest goes on, and everything works again when the nodes return.
+// Scenarios in which a partition's replicas are down while the cluster stays up: with one replica, and with three on five nodes.
+// Writes to unavailable partitions must fail in time with a clear error, other writes continue, and everything recovers when the
+// nodes return.
 
 import { describeDelivery } from '../../../harness/load/judged.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'

@@ -11,7 +11,7 @@ import type { Scenario } from '../scenario.ts'
 
 const MIB = 1024 * 1024
 const DISK_MIB = 400
-/** What `damaged.1` holds, and what a disk is enlarged by. */
+/** The size of `damaged.1`, and the amount by which a disk is enlarged. */
 const EXTRA_MIB = 48
 
 export const fullDisks: Scenario = {
@@ -70,7 +70,7 @@ async function applyEach(
       return Math.round((bavail * bsize) / MIB)
     })
     bench.say(`full with ${freeMib.join(', ')} of ${sizeMib()} MiB free`)
-    // Followers may use half of the reserve, which is a quarter of so small a disk.
+    // Followers may use half of the reserve. On a disk this small, the reserve is a quarter of the disk.
     if (Math.min(...freeMib) < sizeMib() / 8) bench.problem('the reserve was used up')
     if (restarts) {
       await Promise.all(cluster.ids.map((id) => cluster.kill(id)))

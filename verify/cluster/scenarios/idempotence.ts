@@ -1,6 +1,6 @@
-// Leaderships move, leaders die and disks are full while idempotent producers have several batches under way in each partition. What is
-// refused for a while comes again, in order: so nobody is told that its order is broken, which would have it take a new epoch and send
-// again what may be in the log already.
+// Leaderships move, leaders die and disks fill up while idempotent producers have several batches in flight per partition. Batches
+// that get a retriable error are retried in order, so no producer may get an out-of-order error. That error would make it bump its
+// epoch and resend records that may already be in the log.
 
 import { waitFor } from '../../../harness/wait.ts'
 import { createTopic } from '../../../src/client/admin/topics.ts'
@@ -16,14 +16,14 @@ import { clusterCommand, here } from '../restarting.ts'
 import type { Scenario } from '../scenario.ts'
 
 const PARTITIONS = 3
-/** Of each client. With the time that taps take, several batches are under way in each partition. */
+/** Per client. With the latency that the taps add, this keeps several batches in flight per partition. */
 const RECORDS_PER_SECOND = 90
 const ASK_EVERY_MS = 50
 const LARGE_TOPIC = 'large'
 const LARGE_VALUE = new Uint8Array(900_000)
 const TIMEOUT_MS = 120_000
 const DOWN_MS = 300
-/** Less than what is refused alike is awaited (`src/partition/producers/missing-batches.ts`). */
+/** Shorter than the time a leader waits for the retry of a rejected batch (`src/partition/producers/missing-batches.ts`). */
 const FULL_MS = 4_000
 
 export const idempotence: Scenario = {
@@ -98,9 +98,9 @@ async function killLeader(bench: Bench, partition: number): Promise<void> {
 async function fillDisks(bench: Bench, large: Producer, ids: readonly number[]): Promise<void> {
   const disks = ids.flatMap((id) => bench.disks.get(id) ?? [])
   for (const disk of disks) disk.fill()
-  // What is small fits into the journal, which has its room already. This does not, so that the node learns of it.
+  // Small records still fit into the preallocated journal. This one does not, so the node notices the full disk.
   const sending = large.send({ topic: LARGE_TOPIC, partition: 0, key: null, value: LARGE_VALUE })
-  void over(sending) // its failure counts when it is waited for
+  void over(sending) // a rejection surfaces when the promise is awaited
   await untilFull(bench, ids)
   await sleep(FULL_MS)
   for (const disk of disks) disk.free()
@@ -109,7 +109,7 @@ async function fillDisks(bench: Bench, large: Producer, ids: readonly number[]):
   bench.figures.add('whole after a full disk', (await bench.whole()) - freedMs)
 }
 
-/** Until each of these nodes refuses to write. */
+/** Waits until each of these nodes reports that its disk is full. */
 async function untilFull({ cluster }: Bench, ids: readonly number[]): Promise<void> {
   const addresses = new Map([...cluster.http].filter(([id]) => ids.includes(id)))
   const areFull = async () =>
@@ -117,7 +117,7 @@ async function untilFull({ cluster }: Bench, ids: readonly number[]): Promise<vo
   await waitFor(`nodes ${ids.join(', ')} to notice their full disks`, TIMEOUT_MS, areFull, ASK_EVERY_MS)
 }
 
-/** Whoever takes a new id or epoch was told that its order is broken, or gave a batch up. */
+/** A producer that takes a new id or epoch has received an out-of-order error, or has given up on a batch. */
 function requireOneIdentity(bench: Bench, producer: string): void {
   const taken = [...(bench.watch.identities.get(producer) ?? [])]
   if (taken.length !== 1) {

@@ -1,5 +1,5 @@
-// A byte of a node's journal is another one: the node begins anew as a suspect, is healed by the others, and then counts like
-// any other, so that the loss of a second node is survived (law R5).
+// Corrupts a byte of a node's journal. The node restarts as a suspect and is healed by the others. It then counts toward the quorum
+// again, so the cluster survives the loss of a second node (law R5).
 
 import path from 'node:path'
 import { sleep } from '../../../src/chaos/processes/process.ts'
@@ -36,7 +36,7 @@ export const journalDamage: Scenario = {
       const wholeMs = (await bench.whole(HEAL_MS_MAX)) - startedMs
       figures.add('all its replicas in sync', wholeMs)
       bench.say(`flipped a byte of ${path.basename(file)} of node ${victim}; whole after ${wholeMs.toFixed(0)} ms`)
-      // Only with the healed one is there a majority now, where there are three.
+      // In a cluster of three, the majority now depends on the healed node.
       await cluster.kill(second)
       const goneMs = nowMs()
       await Promise.all(bench.partitions.map((partition) => nextAcknowledgement(driver, partition, goneMs, TIMEOUT_MS)))

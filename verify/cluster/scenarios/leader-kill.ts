@@ -1,5 +1,5 @@
-// SIGKILL to the leader of a partition, under load, again and again: another in-sync replica leads, clients are sent to it, no
-// produce fails, the killed node leaves the in-sync replicas and comes back.
+// Repeatedly sends SIGKILL to a partition's leader under load. Another in-sync replica must take over, clients must be redirected to
+// it, no produce may fail, and the killed node must leave the ISR and rejoin it.
 
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { nextAcknowledgement, type Bench } from '../bench.ts'
@@ -38,7 +38,7 @@ async function killOnce(bench: Bench, driver: Driver): Promise<void> {
   const killedMs = nowMs()
   await cluster.kill(killed)
   const probing = bench.probe(PARTITION, cluster.up)
-  void over(probing) // its failure counts when it is waited for
+  void over(probing) // a rejection surfaces when the promise is awaited
   const elected = await monitor.when(
     `a leader other than ${killed}`,
     killedMs,

@@ -1,4 +1,4 @@
-// A rolling restart as docs/operations/production.md describes it, with the commands that it names, under load: no client notices.
+// A rolling restart under load, with the commands of docs/operations/production.md. No client may see an error.
 
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import { restart } from '../restarting.ts'

@@ -1,4 +1,4 @@
-// Each node in turn is killed and comes back, under load: never without a majority, so nothing fails.
+// Kills and restarts each node in turn, under load. A majority is always up, so no produce may fail.
 
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'

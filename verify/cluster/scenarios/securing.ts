@@ -1,5 +1,5 @@
-// From an open cluster to a secured one, as docs/operations/security.md describes it, with the files that `chronik secure init` makes:
-// first each node also lets in who logs in, then clients move, then nobody else gets in. No produce fails.
+// Secures an open cluster as docs/operations/security.md describes, with the files from `chronik secure init`. First each node also
+// accepts authenticated clients, then the clients migrate, then unauthenticated access is closed. No produce may fail.
 
 import path from 'node:path'
 import { randomText } from '../../../src/env/node/random-text.ts'
@@ -37,7 +37,7 @@ export const securing: Scenario = {
     bench.requireAcknowledged('without a login', before.deliveries)
     bench.requireAcknowledged('with a login', moved.deliveries)
     bench.figures.add('records acknowledged meanwhile', before.settled.ok + moved.settled.ok)
-    // Those who judge come without a login.
+    // Reopen the cluster, because the clients of the final check do not authenticate.
     await restartAll(bench, files.both, { commandConfig: files.admin })
   },
 }
@@ -45,7 +45,7 @@ export const securing: Scenario = {
 interface Files {
   readonly directory: string
   readonly admin: string
-  /** Flags of a node: who comes needs no login; some may log in; all must. */
+  /** A node's flags in each stage: no authentication (`open`), optional (`both`) and required (`closed`). */
   readonly open: (id: number) => readonly string[]
   readonly both: (id: number) => readonly string[]
   readonly closed: (id: number) => readonly string[]
@@ -56,7 +56,7 @@ const securedAddress = ({ cluster }: Bench, id: number) => ({ host: '127.0.0.1',
 const securedBootstrap = (bench: Bench): string =>
   bench.cluster.ids.map((id) => `127.0.0.1:${bench.cluster.tapPort(id)}`).join(',')
 
-/** As `chronik secure init` does. */
+/** Creates the same files as `chronik secure init`. */
 async function makeFiles(bench: Bench): Promise<Files> {
   const { cluster, options } = bench
   const made = await SecureDirectory.open(path.join(options.directory, 'secure'))
@@ -79,7 +79,7 @@ async function makeFiles(bench: Bench): Promise<Files> {
     authorities: made.authorityPath,
     login: { user: ADMIN, password: shared.adminPassword },
   })
-  // The harness has a plain listener of its own on each node, which stays.
+  // Each node keeps a plaintext listener for the harness.
   const closed = (id: number): readonly string[] => [
     ...['--config', `${made.nodePath(id)}/${CONFIG_FILE}`],
     ...['--kafka', `SASL_SSL://127.0.0.1:${cluster.tapPort(id)}`],
@@ -118,7 +118,7 @@ async function addUser(
   return { bootstrap: securedBootstrap(bench), files: path.join(directory, USER) }
 }
 
-/** Who does not log in may nothing any more. */
+/** Checks that an unauthenticated client no longer has any access. */
 async function requireClosed(bench: Bench, { admin }: Files): Promise<void> {
   const list = ['topic', 'list', '--bootstrap']
   const stranger = await run(here, [...list, bench.cluster.bootstrap()])

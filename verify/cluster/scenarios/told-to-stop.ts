@@ -1,5 +1,5 @@
-// Nodes that leave only when the others can do without them (`chronik.stop.wait.ms`), stopped by somebody who knows nothing of the cluster
-// but `/readyz?in-sync`: one after the other, two at the same moment, and all.
+// Nodes that delay their shutdown until the others can do without them (`chronik.stop.wait.ms`), stopped by an orchestrator that only
+// polls `/readyz?in-sync`: one at a time, two at once, and all at once.
 
 import { waitFor } from '../../../harness/wait.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
@@ -10,7 +10,7 @@ import type { Scenario } from '../scenario.ts'
 
 const TIMEOUT_MS = 120_000
 const BACK_MS_MAX = 60_000
-/** Less than after which the harness kills a node that it has told to stop. */
+/** Shorter than the grace period after which the harness kills a stopping node. */
 const WAIT = ['--set', 'chronik.stop.wait.ms=15000']
 const DOWN_MS = 500
 
@@ -41,7 +41,7 @@ export const toldToStop: Scenario = {
       outages.push({ fromMs, toMs: nowMs() })
     }
     await load.stop()
-    // kcat exits as soon as it can reach no node at all, where other clients wait.
+    // kcat exits as soon as no node is reachable, whereas other clients wait.
     const isExcused = ({ settledMs = Infinity }: Delivery): boolean =>
       bench.client === 'kcat' && outages.some(({ fromMs, toMs }) => settledMs >= fromMs && settledMs <= toMs)
     bench.requireAcknowledged(
@@ -63,11 +63,11 @@ async function stopAndStart(bench: Bench, id: number, what: string): Promise<voi
   figures.add('a started node is in sync', nowMs() - startedMs)
 }
 
-/** As the readiness probe of an orchestrator sees it. */
+/** Waits until the node is in sync, as an orchestrator's readiness probe sees it. */
 async function inSync({ cluster }: Bench, id: number): Promise<void> {
   const url = `http://127.0.0.1:${cluster.httpPort(id)}/readyz?in-sync`
   await waitFor(`${url} says yes`, BACK_MS_MAX, async () => {
-    // Nobody answers before the node listens.
+    // The request fails until the node listens.
     const answer = await fetch(url, { signal: AbortSignal.timeout(BACK_MS_MAX) }).catch(() => undefined)
     return answer?.status === 200
   })

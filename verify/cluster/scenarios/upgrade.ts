@@ -1,7 +1,7 @@
-// A cluster of the released build becomes one of today's, node by node, goes back, and becomes one of today's for good, under load and as
-// docs/operations/production.md describes it, but that one node of each round is killed. Restarts of the released build alone are done as
-// well, in the same run: no client may be told of anything that those don't tell it. Then the upgrade is finalized, and clients that are
-// already connected use transactions and the new groups.
+// Upgrades a cluster from a released build to the current one, rolls it back, and upgrades it again, under load. It follows
+// docs/operations/production.md, except that one node per round is killed. Restarts of the released build alone serve as a baseline:
+// clients may see no kind of error that they do not see there. Then the upgrade is finalized, and clients that are already connected
+// use transactions and the new group types.
 
 import path from 'node:path'
 import { waitFor } from '../../../harness/wait.ts'
@@ -72,7 +72,7 @@ export const upgradeFromFirst = upgradeFrom('upgrade-from-0.1', FIRST_RELEASE)
 
 const ROUNDS_EACH = [1, 2, 3]
 
-/** The end of an upgrade, from where there is no way back. A transaction stays open while a node restarts. */
+/** Finalizes the upgrade, which rules out a rollback. A transaction stays open while a node restarts. */
 async function finalize(bench: Bench, released: string, clients: UpgradedClients): Promise<void> {
   const { cluster } = bench
   const [id = 1] = cluster.ids
@@ -84,7 +84,7 @@ async function finalize(bench: Bench, released: string, clients: UpgradedClients
   await clients.check()
 }
 
-/** The released build refuses what the node holds, and today's goes on with it. */
+/** Checks that the released build refuses the node's data directory, and that the current build still starts on it. */
 async function tryRollback(bench: Bench, id: number, released: string): Promise<void> {
   const { cluster } = bench
   await clusterCommand(cluster, id, here, 'drain', String(id))
@@ -109,7 +109,7 @@ interface Clients {
   readonly group: Group
 }
 
-/** Rounds of one sort, in each of which every node is restarted once, and what clients had of them. */
+/** Rolling restarts of one kind, and the errors that clients saw during them. Each round restarts every node once. */
 class Rounds {
   readonly #name: string
   readonly #bench: Bench
@@ -137,9 +137,9 @@ class Rounds {
   }
 
   /**
-   * Nothing that was sent while a leadership was handed over is still under way at the kill, nor the reverse. The released build refuses
-   * what is under way to a leader that hands over in a way that has librdkafka begin a new producer epoch, and in that write again what
-   * it does not know to be written.
+   * Kills the node, ensuring that no request is in flight across both a leadership transfer and the kill. During a transfer, the
+   * released build rejects in-flight batches in a way that makes librdkafka bump its producer epoch and resend every batch whose
+   * outcome it does not know.
    */
   async #kill(id: number, { to }: Replacement): Promise<void> {
     const { cluster, monitor, partitions } = this.#bench
@@ -158,14 +158,14 @@ class Rounds {
     await clusterCommand(cluster, id, to, 'wait')
   }
 
-  /** Waits until what is under way now is answered. */
+  /** Waits until every record that is in flight now has a result. */
   async #settled(): Promise<void> {
     const isOpen = ({ settledMs }: Delivery): boolean => settledMs === undefined
     const open = this.#clients.driver.deliveries.filter(isOpen)
     await waitFor('answers to what was under way', TIMEOUT_MS, () => (open.some(isOpen) ? undefined : true))
   }
 
-  /** Returns what clients were told, numbers left out. */
+  /** Returns the distinct errors that clients saw, with numbers masked. */
   report(): ReadonlySet<string> {
     const { driver, group } = this.#clients
     const kinds = new Map<string, number>()

@@ -1,6 +1,6 @@
-// Clients that connect before an upgrade is finalized, and afterwards use what the new feature level brings without reconnecting:
-// transactions in both versions, a group of the consumer protocol, and a share group. Clients keep a node's API versions as long as the
-// connection lives, and kafkajs keeps them for ever.
+// Clients that connect before an upgrade is finalized, and then use the features of the new level without reconnecting: transactions
+// in both versions, a group of the consumer protocol, and a share group. Clients cache a node's API versions for the life of the
+// connection, and kafkajs caches them forever.
 
 import { isDeepStrictEqual } from 'node:util'
 import kafkajs from 'kafkajs'
@@ -40,7 +40,7 @@ export class UpgradedClients {
     })
   }
 
-  /** A release that has transactions commits one and aborts one, which both builds then take over from each other. */
+  /** If the release has transactions, commits one and aborts one, so that each build must load them from the other. */
   async beforeUpgrading(): Promise<void> {
     await createTopic(this.#own, { name: TOPIC, partitions: 1, replicationFactor: 3 })
     if (!this.#hadTransactions) return
@@ -51,7 +51,7 @@ export class UpgradedClients {
     this.#committed.push('released')
   }
 
-  /** All nodes run today's build, and may still go back. */
+  /** Call it when all nodes run the current build, but a rollback is still possible. */
   async beforeFinalizing(): Promise<void> {
     const { nodes } = await this.#own.refresh([TOPIC])
     for (const node of nodes) await this.#own.connectionTo(node)
@@ -66,7 +66,7 @@ export class UpgradedClients {
     }
   }
 
-  /** Returns a function that commits a transaction which this leaves open. */
+  /** Leaves a transaction open, and returns a function that commits it. */
   async afterFinalizing(): Promise<() => Promise<void>> {
     for (const protocol of [1, 2] as const) {
       const producer = await initialized(this.#own, `version-${protocol}`, { protocol })

@@ -1,5 +1,5 @@
 // The steps of Membership.tla: builders for scripts, and their descriptions for counterexamples.
-// A node is a letter, and a set of nodes is a word: 'abc'.
+// A node is a letter, and a set of nodes is a string such as 'abc'.
 
 /** A step as TLA+ text. */
 export type Step = string
@@ -8,7 +8,7 @@ export const setOf = (nodes: string): string => `{${nodes.split('').join(', ')}}
 
 export const step = (action: string, ...args: (string | number)[]): Step => `<<"${action}", ${args.join(', ')}>>`
 
-/** `'abc'` is a set of voters, and `'abc>abd'` a joint pair. */
+/** `'abc'` is a set of voters, and `'abc>abd'` is a joint configuration. */
 function pairOf(configuration: string): string[] {
   const [old = '', next = old] = configuration.split('>')
   return [setOf(old), setOf(next)]
@@ -18,16 +18,16 @@ function pairOf(configuration: string): string[] {
 export const stored = (nodes: string, epoch: number, record = 0): Step[] =>
   nodes.split('').map((node) => step('Store', node, epoch, epoch, record))
 
-/** An election of the sequential level. */
+/** An election in the sequential model, where it is a single step. */
 export const elected = (leader: string, configuration: string): Step => step('Elect', leader, ...pairOf(configuration))
 
-/** An election of the concurrent level. */
+/** An election in the concurrent model, where each vote is a separate step. */
 export const won = (leader: string, term: number, by: string, configuration: string): Step[] => [
   ...by.split('').map((voter) => step('Vote', voter, leader, term)),
   step('Win', leader, ...pairOf(configuration)),
 ]
 
-/** `$1` is a step's first argument. */
+/** A description of each step for counterexamples. `$1` is the step's first argument. */
 export const STEP_TEXTS: Readonly<Record<string, string>> = {
   Elect: '$1 is elected and begins the next epoch with the voters ($2, $3)',
   Vote: '$1 votes for $2 in term $3',

@@ -21,7 +21,7 @@ export interface MembershipBounds {
 
 export interface MembershipVariant {
   readonly name: string
-  /** What is done instead of the rule. */
+  /** Describes the faulty behaviour that replaces the rule. */
   readonly breaks: string
   /** The invariant that TLC must find violated. */
   readonly violates: 'NoCommitLost' | 'OneLeaderPerEpoch' | 'Electable'
@@ -32,9 +32,9 @@ const four: MembershipBounds = { nodes: 'abcd', initial: 'abc', targetSizes: [3]
 const five: MembershipBounds = { ...four, nodes: 'abcde' }
 const concurrent: MembershipBounds = { ...four, concurrent: true }
 
-/** Epoch 1 is joint and committed, and b lacks it. */
+/** A script in which epoch 1 has a committed joint configuration that node b lacks. */
 const joint = [...won('a', 1, 'b', 'abc>abd'), ...stored('acd', 1)]
-/** Then epoch 2 is committed without c. */
+/** Continues `joint`: epoch 2 is committed without node c. */
 const removed = [...joint, ...won('a', 2, 'cd', 'abd'), ...stored('ad', 2)]
 
 export const soundMembershipBounds: readonly MembershipBounds[] = [
@@ -53,13 +53,13 @@ export const largeMembershipBounds: readonly MembershipBounds[] = [
   { ...concurrent, epochs: 2, damages: 1, script: [...joint, step('Commit', 1, 0)] },
 ]
 
-/** At the sequential level: c is replaced by d in epochs 1 and 2, and comes back in epoch 3. */
+/** In the sequential model, node c is replaced by d in epochs 1 and 2, and is added again in epoch 3. */
 const readded = [
   ...[elected('a', 'abc>abd'), ...stored('abc', 1), elected('a', 'abd'), ...stored('abd', 2)],
   ...[elected('a', 'abd>abc'), ...stored('abd', 3), elected('a', 'abc')],
 ]
 
-/** In a joint epoch of five voters, b votes for `candidate`, forgets that, and is healed without it. */
+/** In a joint epoch of five voters, node b votes for `candidate`, loses that vote, and is healed without contacting it. */
 function healedWithout(candidate: 'e' | 'f'): MembershipBounds {
   const asked = candidate === 'e' ? 'cdf' : 'cde'
   const script = [

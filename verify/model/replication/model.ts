@@ -47,7 +47,7 @@ function nodesOf(bounds: Bounds): string[] {
   return ['a', 'b', 'c', 'd', 'e'].slice(0, bounds.voters)
 }
 
-/** The names of the voters, and the script. */
+/** Returns the text of MC.tla, which declares the voters and the script. */
 function moduleOf(bounds: Bounds, script: readonly Step[]): string {
   const quoted = script.map(([action, ...args]) => `<<${[`"${action}"`, ...args.map(String)].join(', ')}>>`)
   return `---- MODULE MC ----
@@ -59,7 +59,7 @@ Symmetry == Permutations(Nodes)
 `
 }
 
-/** A broken rule must be caught by what it does to the outside; the sound rules by their reasons too. */
+/** Returns MC.cfg. A broken rule must violate an externally visible property. Sound rules must also keep the internal invariants. */
 function configurationOf(rules: string, bounds: Bounds, script: readonly Step[]): string {
   const sound = rules === 'sound'
   return `${nodesOf(bounds)

@@ -1,6 +1,6 @@
-// Says a behaviour that TLC found in words: one line per step, then the logs that it changed.
+// Describes a TLC counterexample in words: one line per step, followed by the logs that the step changed.
 
-/** TLC prints a state as `/\ variable = value` for each variable, a value perhaps over several lines. */
+/** TLC prints a state as `/\ variable = value` for each variable. A value may span several lines. */
 export function describeTrace(states: readonly string[]): string[] {
   const lines: string[] = []
   let before = new Map<string, string>()

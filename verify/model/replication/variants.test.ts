@@ -13,7 +13,7 @@ test('every rule that the specification can break is a variant, and every varian
   assert.deepEqual([...new Set(broken)].sort(), variants.map(({ name }) => name).sort())
 })
 
-test('a script names steps and voters that there are', () => {
+test('scripts name only steps and voters that exist', () => {
   const actions = new Set([...specification.matchAll(/Step\(<<"(\w+)"/g)].map(([, name]) => name))
   for (const { name, script, bounds } of variants) {
     const voters = ['a', 'b', 'c', 'd', 'e'].slice(0, bounds.voters)
@@ -26,7 +26,7 @@ test('a script names steps and voters that there are', () => {
   }
 })
 
-test('a behaviour in words: the step, then the replicas that it changed', () => {
+test('a trace describes each step, then the replicas that it changed', () => {
   const state = (last: string, a: string) => `
 /\\ last = ${last}
 /\\ disk = ( a :>

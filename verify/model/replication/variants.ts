@@ -1,5 +1,5 @@
-// What the model checker is given: the bounds under which the sound rules are checked, and the rules that are broken one at
-// a time, each with bounds (and, where the error lies deep, first steps) under which it must be found.
+// The inputs of the model checker: the bounds under which the sound rules are checked, and the variants that each break one rule. A
+// variant has bounds within which TLC must find the violation, and scripted first steps if the violation lies deep.
 
 /** A step of Replication.tla: its action and arguments. */
 export type Step = readonly [action: string, ...args: (string | number)[]]
@@ -7,33 +7,33 @@ export type Step = readonly [action: string, ...args: (string | number)[]]
 export interface Bounds {
   readonly voters: 3 | 5
   readonly epochs: number
-  /** Records in a log. */
+  /** The maximum number of records in a log. */
   readonly records: number
-  /** Journal records of a node that wait for a sync. */
+  /** The maximum number of unsynced journal records per node. */
   readonly unsynced: number
   readonly damages: number
-  /** Whether a follower's writes wait for a sync of their own. */
+  /** Whether a follower's writes are synced in a separate step. */
   readonly slowFollowers: boolean
-  /** Whether replicas begin anew where the leader removed tombstones. */
+  /** Whether replicas are reset when the leader has compacted tombstones away. */
   readonly compacted?: boolean
 }
 
 export interface Variant {
   readonly name: string
   readonly law: string
-  /** What is done instead of the rule. */
+  /** Describes the faulty behaviour that replaces the rule. */
   readonly breaks: string
   readonly bounds: Bounds
-  /** The behaviours searched begin with these. */
+  /** The search begins after these steps. */
   readonly script: readonly Step[]
 }
 
 const small: Bounds = { voters: 3, epochs: 2, records: 1, unsynced: 2, damages: 0, slowFollowers: false }
 
-/** Within these bounds the sound rules are checked. */
+/** Bounds within which the sound rules are checked. */
 export interface Scope {
   readonly bounds: Bounds
-  /** Random behaviours, so many, where all of them are too many; each of up to `depthMax` steps, always the same. */
+  /** If set, TLC samples this many random behaviours of up to `depthMax` steps, with a fixed seed, instead of searching all. */
   readonly random?: number
 }
 
@@ -61,7 +61,7 @@ export const largeScopes: readonly Scope[] = [
   { bounds: { ...small, voters: 5, epochs: 4, records: 2, damages: 3 }, random: 100_000 },
 ]
 
-/** a leads epoch 1 and alone holds a record; c leads epoch 2 without it; a leads again, in epoch 3. b voted each time. */
+/** Node a leads epoch 1 and alone holds a record, c leads epoch 2 without it, and a leads epoch 3. Node b votes each time. */
 const threeLeaders: readonly Step[] = [
   ['Vote', 'b', 'a', 1],
   ['Produce', 'a'],

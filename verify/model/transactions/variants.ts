@@ -3,17 +3,17 @@
 export interface TransactionBounds {
   readonly versions: readonly (1 | 2)[]
   readonly transactions: number
-  /** Changes of the coordinator. A partition's leader may change any number of times. */
+  /** The maximum number of coordinator failovers. A partition's leader may change any number of times. */
   readonly failovers: number
-  /** Whether transactions also commit offsets, which makes a second partition. */
+  /** Whether transactions also commit offsets, which adds a second partition. */
   readonly offsets: boolean
-  /** Whether a partition may begin with a transaction that no coordinator holds. */
+  /** Whether a partition may start with an open transaction that no coordinator knows. */
   readonly orphans: boolean
 }
 
 export interface TransactionVariant {
   readonly name: string
-  /** What is done instead of the rule. */
+  /** Describes the faulty behaviour that replaces the rule. */
   readonly breaks: string
   readonly bounds: TransactionBounds
 }

@@ -1,4 +1,4 @@
-// The formats of one build: that of the sources beside which this file lies.
+// All formats of one build. `both-builds.ts` loads a copy of this file against a released build's sources.
 
 import { Rpc } from '../../../src/peers/rpc.ts'
 import { FrameKind } from '../../../src/peers/frame-kinds.ts'

@@ -1,5 +1,5 @@
-// Calls between nodes. Their bodies are made and read inside of what asks and answers, so both sides are played here: a node of one
-// build asks, the others are of another. (The controller's have a codec: `commands.ts`.)
+// RPCs between nodes. Callers and handlers encode and decode the bodies internally, so both sides run here: a node of one build calls
+// nodes of another. Controller RPCs have a separate codec, and are in `commands.ts`.
 
 import { asLeaderEpoch, asLogId, asNodeId, asOffset, type LogId, type NodeId } from '../../../src/base/brand.ts'
 import type { Timers } from '../../../src/env/env.ts'
@@ -16,9 +16,9 @@ import { buildBatch } from '../../../src/records/build.ts'
 export interface Conversation {
   readonly name: string
   readonly methods: readonly (keyof typeof CallMethod)[]
-  /** As node 1; resolves with what it learns. */
+  /** Makes the calls as node 1, and resolves with their results. */
   ask(calls: Rpc): Promise<unknown>
-  /** As any other node; `hear` is told what it understands. */
+  /** Registers the handlers of any other node. They pass each decoded request to `hear`. */
   serve(calls: Rpc, hear: (what: unknown) => void): void
   readonly heard: readonly unknown[]
   readonly learned: unknown
@@ -30,12 +30,12 @@ const term = asLeaderEpoch(7)
 const end = { epoch: term, offset: asOffset(LARGE) }
 const voters = [one, two, three].map((nodeId) => ({ nodeId, directoryId: `directory ${nodeId}` }))
 
-/** As much of a replica as is looked at. */
+/** A stub replica with only the members that the code under test uses. */
 const replica = (parts: object): RaftGroup => parts as RaftGroup
 
 const TIMERS_MAX = 1_000
 
-/** Whatever is due is due at once; but who waits for what never comes must not wait for ever. */
+/** Timers that fire at once. Their number is limited, so that a retry loop that never succeeds still ends. */
 function hurried(): Timers {
   let left = TIMERS_MAX
   const soon: Timers['soon'] = (callback) => {
@@ -47,7 +47,7 @@ function hurried(): Timers {
   return { after: (_, callback) => soon(callback), soon }
 }
 
-/** Leads nothing; node 3 does. */
+/** A node that leads no partition. Node 3 is the leader. */
 const follower = (): Omit<TransferNode, 'calls'> & { isFit: TransferNode['isLeaderEligible'] } => ({
   nodeId: one,
   clock: new FakeClock({ nowMs: 1_001_000 }),
@@ -57,7 +57,7 @@ const follower = (): Omit<TransferNode, 'calls'> & { isFit: TransferNode['isLead
   get: () => undefined,
   groups: () => [],
   isLeaderEligible: (node) => node === four,
-  // Its name in the released builds.
+  // The name of `isLeaderEligible` in the released builds.
   isFit: (node) => node === four,
 })
 
@@ -131,7 +131,7 @@ const quorums: Conversation = {
 const batch = buildBatch([{ key: null, value: Uint8Array.of(1), timestampMs: LARGE }])
 const damage = { from: asOffset(LARGE), to: asOffset(LARGE + 10) }
 
-/** A range that can be patched; one where the log is forgotten instead; a snapshot that was lost. */
+/** Covers a range that can be patched, a range for which the log is discarded instead, and a lost snapshot. */
 const healings: Conversation = {
   name: 'healing',
   methods: ['FETCH_RANGE', 'SNAPSHOT'],
@@ -211,7 +211,7 @@ function sickReplica(id: LogId, learn: (what: unknown) => void, healed: () => vo
 
 const stateOf = (node: NodeId) => ({ term, suspect: node !== one, led: false, end, torso: false })
 
-/** Node 1 is whole, the others forgot what they held, and wait with new disks. */
+/** Node 1 is intact. The others have lost their data, and wait with new disks. */
 const losses: Conversation = {
   name: 'loss that is accepted',
   methods: ['LOSSES', 'ACCEPT_LOSS', 'ACCEPT_NEW_DISK'],

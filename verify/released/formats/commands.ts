@@ -1,4 +1,4 @@
-// Commands for the controller and their answers (`CallMethod.CONTROLLER`), each with everything that it can carry.
+// Controller commands and their responses (`CallMethod.CONTROLLER`), with samples that cover every field.
 
 import { asNodeId } from '../../../src/base/brand.ts'
 import {

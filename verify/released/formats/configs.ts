@@ -1,4 +1,4 @@
-// Configs in the metadata, which are texts there: every node of a cluster must make something of each.
+// Configs are stored as strings in the metadata, and every node of a cluster must be able to parse each value.
 
 import { allBrokerConfigs } from '../../../src/base/config/broker-configs.ts'
 import { parseConfig } from '../../../src/base/config/parse.ts'
@@ -9,19 +9,19 @@ export type ConfigKind = keyof typeof TABLES
 
 export const configNames = (kind: ConfigKind): readonly string[] => Object.keys(TABLES[kind])
 
-/** Why the text can't be set; undefined: it can. */
+/** Returns why the config can't be set to this value, or undefined if it can. */
 export function settingProblem(kind: ConfigKind, name: string, text: string): string | undefined {
   return problemOf(kind, name, text, true)
 }
 
-/** Why a node fails that finds the text in the metadata; undefined: it does not. */
+/** Returns why a node would fail on finding this value in the metadata, or undefined if it would not. */
 export function findingProblem(kind: ConfigKind, name: string, text: string): string | undefined {
   return problemOf(kind, name, text, false)
 }
 
 function problemOf(kind: ConfigKind, name: string, text: string, honoured: boolean): string | undefined {
   const definition = Object.entries(TABLES[kind]).find(([known]) => known === name)?.[1]
-  // What a build does not know it does not look at.
+  // A build ignores configs that it does not know.
   if (definition === undefined) return undefined
   const parsed = parseConfig(name, definition, text, { honoured })
   return parsed.ok ? undefined : parsed.message

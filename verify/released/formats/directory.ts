@@ -1,4 +1,4 @@
-// What lies in a data directory beside the logs, and a whole directory: one build fills it and dies, another one opens it.
+// The files of a data directory other than logs, and an entire directory that one build fills before a crash and another opens.
 
 import { asLogId, asNodeId, asOffset } from '../../../src/base/brand.ts'
 import type { Env } from '../../../src/env/env.ts'
@@ -14,7 +14,7 @@ import { SMALL_LOG, SMALL_STORE } from '../../../src/storage/testing/batches.ts'
 import { append, DIRECTORY, position, World } from '../../../src/storage/testing/world.ts'
 import { type Format, format } from './format.ts'
 
-/** The file that `work` leaves behind. */
+/** Runs `work`, and returns the content of the file that it wrote. */
 async function fileOf(name: string, work: (world: World) => Promise<unknown>): Promise<Uint8Array> {
   const world = new World()
   await world.do(world.env.disk.makeDirectory(DIRECTORY))
@@ -22,7 +22,7 @@ async function fileOf(name: string, work: (world: World) => Promise<unknown>): P
   return world.do(readWholeFile(world.env.disk, `${DIRECTORY}/${name}`))
 }
 
-/** What `work` makes of the file. */
+/** Writes the file, and returns the result of running `work` on it. */
 async function withFile<T>(name: string, bytes: Uint8Array, work: (env: Env) => Promise<T>): Promise<T> {
   const world = new World()
   await world.do(world.env.disk.makeDirectory(DIRECTORY))
@@ -30,7 +30,7 @@ async function withFile<T>(name: string, bytes: Uint8Array, work: (env: Env) => 
   return world.do(work(world.env))
 }
 
-/** As a new directory's id is drawn. */
+/** Returns an environment whose random source generates `id` as a new directory's id. */
 function drawing(env: Env, id: string): Env {
   const { random } = env
   const drawn = Buffer.from(id, 'base64url')
@@ -70,7 +70,7 @@ const suspect = format<'begun' | 'setting-aside'>({
   write: (stage) =>
     fileOf(SUSPECT_FILE, async (world) => {
       if (stage === 'begun') return world.do(beginAsSuspect(world.env, DIRECTORY))
-      // Nothing is set aside.
+      // Block the renames, so that no data is moved aside.
       world.disk.holds = ({ operation, path }) => operation === 'rename' && !path.endsWith(SUSPECT_FILE)
       void beginAnew(world.env, DIRECTORY, 'some damage')
       return world.pass(1_000)
@@ -81,7 +81,10 @@ const suspect = format<'begun' | 'setting-aside'>({
 
 const EPOCH = 3
 
-/** Bytes in the journal and in segments, some of them written anew; votes, epochs, a truncation, a snapshot, a dropped log. */
+/**
+ * Writes records to the journal and to segments, some of them rewritten, plus votes, epochs, a truncation, a snapshot and a dropped
+ * log.
+ */
 export async function fillDirectory(env: Env): Promise<void> {
   const store = await openStore(env, { ...SMALL_STORE, directory: DIRECTORY })
   const make = (id: string): StoredLog => {
@@ -113,7 +116,7 @@ export async function fillDirectory(env: Env): Promise<void> {
   await store.flush()
 }
 
-/** Everything that a directory holds. */
+/** Opens the directory, and returns everything that it holds. */
 export async function readDirectory(env: Env): Promise<unknown> {
   const store = await openStore(env, { ...SMALL_STORE, directory: DIRECTORY })
   const logs: unknown[] = []
@@ -144,7 +147,7 @@ export async function readDirectory(env: Env): Promise<unknown> {
 
 export const inDirectory: readonly Format[] = [identity, replaced, suspect]
 
-/** Without what its file tells. */
+/** The fields of a segment that describe its place in the log, without those that come from its file. */
 const inLog = ({ baseOffset, endOffset, bytes, maxTimestampMs, firstTimestampMs }: SegmentInfo) => ({
   baseOffset,
   endOffset,

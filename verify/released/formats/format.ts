@@ -1,26 +1,26 @@
-// What is said of a format so that it can be tried with two builds. These tables are loaded once with today's sources and once with
-// those of a released build (`both-builds.ts`): what they import is of the one or the other.
+// Describes a format so that two builds can be compared on it. The tables of formats are loaded once against the current sources and
+// once against a released build's (`both-builds.ts`), so their imports resolve to either.
 
-/** Bytes that one node writes down, or sends, and another one reads. */
+/** An encoding that one node stores or sends, and another node reads. */
 export interface Format<Value = unknown> {
   readonly name: string
-  /** Together they have every type and every field of the format. */
+  /** Samples that together cover every type and field of the format. */
   readonly values: readonly Value[]
   write(value: Value): Written | Promise<Written>
-  /** Gives the value, or what `means` says. */
+  /** Decodes the bytes. The result must equal the value, or what `means` returns for it. */
   read(written: Written): unknown
-  /** What a reader gets out of it; absent: the value itself. */
+  /** Returns what `read` should yield for this value. If absent, that is the value itself. */
   means?(value: Value): unknown
 }
 
 export type Written = Uint8Array
 
-/** Keeps the types of each entry of a table to itself. */
+/** Type-checks a table entry against its own value type, and then erases that type. */
 export function format<Value>(one: Format<Value>): Format {
   return one as Format
 }
 
-/** Values without what their classes are, to compare those of two builds. */
+/** Converts a value to plain data without classes, so that values of two builds can be compared. */
 export function plain(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value
   if (value instanceof Uint8Array) return Buffer.from(value).toString('hex')
@@ -32,7 +32,7 @@ export function plain(value: unknown): unknown {
   )
 }
 
-/** Also of a class of ours. */
+/** True for a `Map`, and for Chronik's own map-like classes. */
 function isMap(value: object): value is Pick<ReadonlyMap<unknown, unknown>, 'entries'> {
   return value instanceof Map || ('entries' in value && typeof value.entries === 'function')
 }

@@ -1,4 +1,4 @@
-// What nodes say when they meet: the handshake of each connection, and what forms their cluster.
+// The formats of the connection handshake between nodes, and of cluster formation.
 
 import { asNodeId } from '../../../src/base/brand.ts'
 import { createLogger } from '../../../src/env/node/logger.ts'
@@ -51,7 +51,7 @@ type Secret = 'with a secret' | 'without'
 
 const accepting = { nodeId: two, directoryId: 'directory of the other', bootId: 'its boot' }
 
-/** Both sides with what is drawn at random held fast. */
+/** Creates both sides of a handshake with a fixed nonce. */
 function sides(secret: Secret): { readonly dialler: DiallerHandshake; readonly acceptor: AcceptorHandshake } {
   const known = secret === 'without' ? undefined : Buffer.from('known to all nodes')
   const options = { secret: known, nonce }
@@ -66,7 +66,7 @@ function sentOf(step: { readonly kind: string; readonly send?: Uint8Array }): Ui
   return step.send
 }
 
-/** The proof of whoever was called, then that of the caller; what the other makes of it. */
+/** The acceptor's proof and then the dialler's, each verified by the other side. */
 const proofs = (['with a secret', 'without'] as const).flatMap((secret) => {
   const welcome = (): Uint8Array => {
     const { dialler, acceptor } = sides(secret)
@@ -118,7 +118,7 @@ const formation = format<FormationStatus>({
   read: decodeStatus,
 })
 
-/** They form a cluster only where each has the same list, as text. */
+/** Nodes form a cluster only if their peer lists are equal as strings. */
 const peers = format<readonly PeerAddress[]>({
   name: 'list of peers',
   values: [
@@ -138,7 +138,7 @@ const peers = format<readonly PeerAddress[]>({
       store: { replacedDirectories: { all: [] } },
       send: (_: number, body: Uint8Array) => said.push(body) > 0,
     } as unknown as FormationOptions)
-    // It never resolves: nobody answers.
+    // This never resolves, because no peer responds.
     void node.run()
     return said[0]!
   },

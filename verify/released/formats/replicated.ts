@@ -1,4 +1,4 @@
-// What is written into replicated logs and kept beside them: metadata, committed offsets and groups, producers; and who may vote.
+// The formats in and beside replicated logs: metadata, committed offsets and groups, producer state, and voter sets.
 
 import { asLeaderEpoch, asNodeId, asOffset } from '../../../src/base/brand.ts'
 import { generationOf, isSuccessor, successorOf, voterOf } from '../../../src/base/directory-id.ts'
@@ -51,7 +51,7 @@ const broker: BrokerImage = {
 }
 const plainBroker: BrokerImage = { nodeId: two, directoryId: 'x', rack: null, raft: null, http: null, listeners: [] }
 
-/** Written only once every node knows it. */
+/** Record types that are written only once every node supports them. */
 type Later =
   | 'level'
   | 'member'
@@ -69,7 +69,7 @@ type Later =
   | 'linkReport'
   | 'groupConfig'
 
-/** By type, so that none is forgotten. */
+/** Samples keyed by record type, so that the compiler reports a missing one. */
 const metadataRecords: {
   readonly [Type in Exclude<MetadataRecord['type'], Later>]: readonly (MetadataRecord & { readonly type: Type })[]
 } = {
@@ -108,14 +108,14 @@ const metadataRecord = format<MetadataRecord>({
 
 const metadataSnapshot = format<readonly MetadataRecord[]>({
   name: 'metadata snapshot',
-  // A node whose last config was taken away again is in the state, and not in a snapshot.
+  // A node whose last config was deleted remains in the state, but is omitted from a snapshot.
   values: [[], allMetadataRecords.filter((one) => one !== metadataRecords.brokerConfig[1])],
   write: (records) => encodeMetadataSnapshot(stateAfter(records)),
   read: (bytes) => sharedPart(decodeMetadataSnapshot(bytes, asOffset(LARGE))),
   means: (records) => sharedPart(stateAfter(records)),
 })
 
-/** What of the state follows from later records alone. */
+/** The parts of the metadata state that only later record types fill. */
 const laterParts: readonly string[] = [
   'accessRules',
   'users',
@@ -170,7 +170,7 @@ const group = {
   members: [member, { ...member, groupInstanceId: null }],
 }
 
-/** Each layout of an offset has its condition: a topic id, none, an expiry of its own. */
+/** An offset has three layouts: with a topic id, without one, and with its own expiry time. */
 const groupRecord = format<OffsetRecord | GroupMetadataRecord>({
   name: 'record of __consumer_offsets',
   values: [
@@ -201,7 +201,7 @@ const produced = {
   lastOffset: asOffset(LARGE + 9),
 }
 
-/** The released build has no table of levels. */
+/** Defined here because the released build has no table of feature levels. */
 const FIRST_LEVEL = 1
 
 const producerSnapshot = format<readonly ProducerEntry[]>({
@@ -233,7 +233,7 @@ const descriptor = format<RaftConfiguration>({
   read: decodeDescriptor,
 })
 
-/** Nobody says them to another: each finds them by itself, and all must find the same. */
+/** Names that are never sent. Each node derives them itself, so all builds must derive the same. */
 const names = format<string>({
   name: 'names that follow from others',
   values: ['a.b', 'Grüße'],

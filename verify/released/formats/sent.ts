@@ -1,4 +1,4 @@
-// What nodes send each other all the time: frames, heartbeats, and the messages of groups. (Calls: `calls.ts`.)
+// The continuous traffic between nodes: frames, heartbeats and Raft messages. RPCs are in `calls.ts`.
 
 import { asLeaderEpoch, asLogId, asNodeId, asOffset, type LogId } from '../../../src/base/brand.ts'
 import type { Position } from '../../../src/base/position.ts'
@@ -79,7 +79,7 @@ interface Fit {
   readonly isLeaving: boolean
 }
 
-/** A node's word on its disk, inside its heartbeats: what others make of it. */
+/** The disk status that a node reports in its heartbeats, as the other nodes interpret it. */
 const fitness = format<Fit>({
   name: 'status of a node',
   values: [
@@ -192,14 +192,14 @@ const groupMessage = format<Message>({
   },
 })
 
-/** `begin` is on no frame: it is the log start. */
+/** Returns the fields that are sent. `begin` is not, because it equals the log start. */
 function carried(message: Message): object {
   if (message.kind !== 'install') return message
   const { begin: _, ...fields } = message
   return fields
 }
 
-/** Where the batches lie is the decoder's own affair. */
+/** Drops the batches' buffer, which is an implementation detail of the decoder. */
 function withoutSource({ message, ...rest }: ReturnType<typeof decodeGroupMessage>): unknown {
   if (message.kind !== 'append') return { message: carried(message), ...rest }
   const batches = message.batches.map(({ baseOffset, nextOffset, at, summary }) => ({
@@ -211,7 +211,7 @@ function withoutSource({ message, ...rest }: ReturnType<typeof decodeGroupMessag
   return { message: { ...message, batches }, ...rest }
 }
 
-/** What comes after the fields. */
+/** Returns the payload that follows a message's fields. */
 function tailOf(message: Message): Uint8Array[] {
   if (message.kind === 'append') {
     return [buildBatch([{ key: null, value: Uint8Array.of(1), timestampMs: LARGE }])]
@@ -226,7 +226,7 @@ function written(write: (writer: Writer) => void): Uint8Array {
   return Buffer.concat(writer.finish())
 }
 
-/** A replica that was asked for before it was there. */
+/** Announces that a replica now exists, after a peer addressed it too early. */
 const groupHere = format<LogId>({
   name: 'word that a replica is here now',
   values: [GROUP],

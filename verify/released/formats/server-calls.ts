@@ -1,4 +1,4 @@
-// As `calls.ts`: what nodes ask each other for the console, the metrics and operators.
+// Like `calls.ts`, for the RPCs that serve the console, metrics and admin commands.
 
 import { asLeaderEpoch, asLogId, asNodeId } from '../../../src/base/brand.ts'
 import { EventLog } from '../../../src/admin/watch/event-log.ts'
@@ -15,7 +15,7 @@ import type { Conversation } from './calls.ts'
 const LARGE = 2 ** 40 + 77
 const [one, two, three] = [asNodeId(1), asNodeId(2), asNodeId(3)]
 
-/** Where `id` is led by another node, which leads the first partition alone. */
+/** Fetches high watermarks from another node, which leads only the first of two partitions. */
 const endOffsets: Conversation = {
   name: 'where partitions end',
   methods: ['HIGH_WATERMARKS'],
@@ -44,7 +44,7 @@ const endOffsets: Conversation = {
   learned: [LARGE, undefined],
 }
 
-/** Two of three replicas of the first group forgot what they held. */
+/** Two of the three replicas of the first group have lost their data. */
 const lostGroups: Conversation = {
   name: 'groups that are lost',
   methods: ['SUSPECTS'],
@@ -68,14 +68,14 @@ const lostGroups: Conversation = {
 
 const PASSED_MS = 15_000
 
-/** Statistics of that time, and the events after one that is known. */
+/** Fetches statistics, and the events that follow the last known one. */
 const watching: Conversation = {
   name: 'statistics and events',
   methods: ['WATCH'],
   ask: async (calls) => {
     const { time, watch } = await watchingNode(one, calls)
     const stats = await watch.stats()
-    // The other one's time has passed too.
+    // Let the other node's timers fire too.
     await new Promise((resolve) => setImmediate(resolve))
     const events = watch.events(4, new Map([[two, time.nowMs() - PASSED_MS - 1]]))
     const learned = [stats, await watch.history(10), await events]

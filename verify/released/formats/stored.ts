@@ -1,4 +1,4 @@
-// What storage writes down: the journal's files, frames and records, the checkpoint, snapshots, indexes.
+// The storage formats: journal files, frames and records, the checkpoint, snapshots and indexes.
 
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../../src/base/brand.ts'
 import type { Position } from '../../../src/base/position.ts'
@@ -37,7 +37,7 @@ const log = { incarnation: LARGE }
 const bytesOf = { base: asOffset(LARGE), end: asOffset(LARGE + 3), maxTimestampMs: -1 }
 const blob = { bytes: 0xffff_0001, crc: 0xffff_fffe }
 
-/** By type, so that none is forgotten. */
+/** Samples keyed by record type, so that the compiler reports a missing one. */
 const journalRecords: {
   readonly [Type in JournalRecord['type']]: readonly (JournalRecord & { readonly type: Type })[]
 } = {
@@ -86,9 +86,9 @@ const journalRecords: {
     },
   ],
   'log-start': [{ ...log, type: 'log-start', offset: asOffset(LARGE) }],
-  // Of level 6.
+  // Added in feature level 6.
   release: [],
-  // Of level 12.
+  // Added in feature level 12.
   tombstone: [],
 }
 
@@ -126,7 +126,7 @@ const journalRecord = format<JournalRecord>({
 
 const cursor = { generation, nextLsn: LARGE, previousCrc: 3, sequence: LARGE + 1, position: 64 }
 
-/** Of a log with an epoch, a vote, a segment that was written anew, one that grows, and a tail in the journal. */
+/** The checkpoint of a log with an epoch, a vote, a rewritten segment, an active segment, and a tail in the journal. */
 const checkpoint = format<readonly JournalRecord[]>({
   name: 'checkpoint',
   values: [
@@ -198,7 +198,7 @@ function viewOfPiece(piece: Piece & { readonly blob?: { readonly place: JournalP
 
 function viewOf({ cursor: at, state }: ReturnType<typeof decodeCheckpoint>): unknown {
   const logs = [...state.logs.values()].map((one) => {
-    // The released build lets go of nothing.
+    // The released build never releases segments to tiered storage.
     return { ...one, released: undefined, epochs: one.epochs.entries, tail: one.tail.map(viewOfPiece) }
   })
   return { cursor: at, nextIncarnation: state.nextIncarnation, logs }
@@ -218,7 +218,7 @@ const records: readonly NewRecord[] = [
   { key: Uint8Array.of(2), value: null, timestampMs: LARGE - 500, headers: [{ key: Uint8Array.of(3), value: null }] },
 ]
 
-/** As state machines write them, and as producers do. */
+/** A record batch, as both state machines and producers write it. */
 const batch = format<readonly NewRecord[]>({
   name: 'record batch',
   values: [records],
@@ -239,7 +239,7 @@ const filler = format<number>({
 const BATCHES = 5
 const BATCH_BYTES = 100
 
-/** Offsets, then times. */
+/** The offset index, followed by the time index. */
 const indexes = format<number>({
   name: 'segment indexes',
   values: [LARGE],

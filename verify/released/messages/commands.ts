@@ -167,7 +167,7 @@ function sampleOf(name: CommandName, some: readonly Exchange<CommandName>[]): Sa
     })
 }
 
-/** The type accepts the sample, and rejects it as soon as any one part has a wrong type. */
+/** Asserts that the type accepts the sample, and rejects it if any one part has a wrong type. */
 function assertChecked(type: json.Type, sample: unknown): void {
   assert.equal(type(sample), undefined)
   for (const wrong of withOneWrongPart(sample)) assert.ok(type(wrong), `accepts ${JSON.stringify(wrong)}`)

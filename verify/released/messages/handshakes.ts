@@ -37,7 +37,7 @@ function decoded(bytes: Uint8Array): HandshakeMessage | undefined {
   return result.kind === 'message' ? result.message : undefined
 }
 
-/** The name of a message's fixture: each purpose of a hello and each cause of a refusal has its own. */
+/** Returns the name of a message's fixture. Each hello lane and each refusal cause has its own fixture. */
 function nameOf(message: HandshakeMessage): string {
   if (message.kind === 'hello') return `hello ${message.lane}`
   return message.kind === 'refused' ? `refused ${message.cause}` : `handshake ${message.kind}`
@@ -102,7 +102,7 @@ function memberSamples(
   ])
 }
 
-/** A node that joins has no id yet, and does not know that of the node which it dials. */
+/** A joining node has no id yet, and does not know the id of the node that it dials. */
 const joinHello: HandshakeMessage = {
   ...handshake.hello,
   lane: 'member',

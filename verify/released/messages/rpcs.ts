@@ -32,7 +32,7 @@ type MethodName = keyof typeof CallMethod
 const [one, four] = [asNodeId(1), asNodeId(4)]
 const leader = { nodeId: four, epoch: asLeaderEpoch(1) }
 
-/** Calls go to the handler that was registered last. `sent` gets each request and its response. */
+/** A transport that routes calls to the handler registered last. `sent` collects each request and its response. */
 function loopback(expected: number) {
   let handler: CallHandler | undefined
   const sent: Uint8Array[] = []
@@ -106,7 +106,7 @@ const CALL_BODY_AT = 7
 const ANSWER_BODY_AT = 6
 const callIdOf = (frame: Buffer): number => frame.readUInt32BE(1)
 
-/** The frames of one method in a conversation of `formats/`: its calls, and the responses to them. */
+/** Returns a sample of one method's request and response frames from a conversation in `formats/`. */
 function framesOf(which: number, name: MethodName): Sample {
   return async () => {
     const { heard, learned } = today.conversations[which]!
@@ -209,7 +209,7 @@ export const rpcSamples: readonly (readonly [name: string, Sample])[] = [
   exchange(VERIFY_REMOTE_RPC, { log, from: asOffset(7), to: asOffset(2 ** 40) }, -1),
 ]
 
-/** The bodies in an RPC's sample, each request with its response. */
+/** Splits an RPC's sample into pairs of request and response bodies. */
 export function exchangesOf(name: string, sample: readonly Uint8Array[]): (readonly [Uint8Array, Uint8Array])[] {
   const isFramed = today.conversations.some(({ methods }) => methods.some((method) => method === name))
   if (!isFramed) return sample.flatMap((body, i) => (i % 2 === 0 ? [[body, sample[i + 1]!] as const] : []))

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 
-/** Returns the bytes of its messages, after it has checked that today's build reads them as they were meant. */
+/** Checks that the current build decodes the sample's messages correctly, and returns their bytes. */
 export type Sample = () => readonly Uint8Array[] | Promise<readonly Uint8Array[]>
 
 export function roundTrip<Value>(

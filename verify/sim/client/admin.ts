@@ -8,7 +8,7 @@ import type { Client } from './client.ts'
 export const TOPIC_RESOURCE = 2
 export const GROUP_RESOURCE = 32
 
-/** Adds partitions during the faults, or after them, when no other change makes the group assign again. */
+/** Adds partitions either during the faults, or after them, when no other change would trigger a rebalance. */
 export async function grow(client: Client, name: string, count: number): Promise<void> {
   await client.sleep(client.chance.pick([client.chance.between(300, 2_500), TIMELINE_MS + 1_200]))
   for (;;) {
@@ -18,7 +18,7 @@ export async function grow(client: Client, name: string, count: number): Promise
       body: { topics: [{ name, count, assignments: null }], timeoutMs: 500, validateOnly: false },
       errorOf: ({ results }) => results[0]!.errorCode,
     })
-    // The second: an earlier attempt has succeeded.
+    // INVALID_PARTITIONS means that an earlier attempt succeeded.
     if (outcome === 'NONE' || outcome === 'INVALID_PARTITIONS') break
     if (!isRetriable && outcome !== 'INVALID_REPLICATION_FACTOR') {
       throw new Error(`CreatePartitions: unexpected ${outcome}`)
@@ -29,7 +29,7 @@ export async function grow(client: Client, name: string, count: number): Promise
   client.world.count('grown topics')
 }
 
-/** Sets them through every node, so that each has applied them. A cluster that is being upgraded refuses them at first. */
+/** Sets the configs through every node, so that each has applied them. A cluster that is being upgraded rejects them at first. */
 export async function setConfigs(
   client: Client,
   resourceType: number,

@@ -27,7 +27,7 @@ export interface Call<Input, Response> {
   readonly version: number
   readonly body: Input
   readonly errorOf: (response: Response) => number
-  /** Aimed faults wait for this; `<moment> done` is reached with a successful response. */
+  /** A label that aimed faults can wait for. It is reached when the request is sent, and `<moment> done` on success. */
   readonly moment?: string
   /** The request may be held back, and arrive after this call has returned UNANSWERED. */
   readonly mayDelay?: boolean
@@ -57,7 +57,7 @@ export class Client {
   readonly env: Env
   readonly chance: Prng
   readonly cluster: Cluster
-  /** Node ids, by target. */
+  /** The cached node id of each target. */
   readonly #routes = new Map<string, number>()
 
   constructor(world: World, name: string) {
@@ -81,7 +81,7 @@ export class Client {
     return this.sleep(this.chance.pick([5, 40, 120]))
   }
 
-  /** True with this probability, while clients may misbehave. */
+  /** Returns true with this probability during the fault phase, and false otherwise. */
   misbehaves(probability: number): boolean {
     return this.world.isFaulty && this.chance.chance(probability)
   }
@@ -90,7 +90,7 @@ export class Client {
     this.world.note(`${this.name}: ${text}`)
   }
 
-  /** One attempt. */
+  /** Sends the request once, without retries. */
   async call<Request, Input, Response, ResponseInput>(
     api: Api<Request, Input, Response, ResponseInput>,
     call: Call<NoInfer<Input>, NoInfer<Response>>,
@@ -114,7 +114,7 @@ export class Client {
     return { ...reply, nodeId }
   }
 
-  /** Repeats the call until it succeeds. Throws on a final error. */
+  /** Retries the call until it succeeds. Throws on a non-retriable error. */
   async insist<Request, Input, Response, ResponseInput>(
     api: Api<Request, Input, Response, ResponseInput>,
     call: Call<NoInfer<Input>, NoInfer<Response>>,
@@ -127,7 +127,7 @@ export class Client {
     }
   }
 
-  /** The node to ask, as far as is known. */
+  /** Returns the id of the node that serves the target, from the cache or a lookup. Undefined if the lookup fails. */
   async locate(target: Target): Promise<number | undefined> {
     if (typeof target === 'number') return target
     const key = keyOf(target)
@@ -162,7 +162,7 @@ export class Client {
   ): Promise<Reply<Response>> {
     try {
       const connection = await this.cluster.connectionTo(addressOf(nodeId), lane)
-      // A node of the released build.
+      // A node of the released build may not support this version.
       if (connection.versionOf(api, version) !== version) return UNSENT
       this.world.operations += 1
       if (moment !== undefined) this.world.reach(moment, nodeId)
@@ -184,7 +184,7 @@ function keyOf(target: Exclude<Target, number>): string {
   return 'group' in target ? `group ${target.group}` : `id ${target.transactionalId}`
 }
 
-/** Undefined after a failure that faults explain. */
+/** Resolves with the result of `work`, or with undefined if it fails with a transient error. */
 export async function unlessTransient<T>(work: Promise<T>): Promise<T | undefined> {
   try {
     return await work

@@ -25,7 +25,7 @@ export interface Batch {
 
 export interface Fetched {
   readonly batches: readonly Batch[]
-  /** From the fetch offset on; for read_committed without those that the response lists as aborted. */
+  /** The records from the fetch offset on. With read_committed, those of aborted transactions are filtered out. */
   readonly entries: readonly Entry[]
   readonly nextOffset: number
   readonly highWatermark: number
@@ -36,7 +36,7 @@ export type Isolation = 'committed' | 'uncommitted'
 
 const textOf = (bytes: Uint8Array | null): string => Buffer.from(bytes ?? []).toString('latin1')
 
-/** A zero byte and a schema id. */
+/** The length of the schema registry's value prefix: a zero byte and a schema id. */
 export const SCHEMA_PREFIX_BYTES = 5
 
 const tokenOf = (value: Uint8Array | null): string =>
@@ -58,7 +58,7 @@ export function parseBatches(bytes: Uint8Array): Batch[] {
       })
       return { ...batch, entries }
     }
-    // Compaction may have emptied it.
+    // Compaction may have emptied the control batch.
     const { key, value } = records[0] ?? {}
     if (!key || !value) return { ...batch, entries: [] }
     const outcome = header.int16At(key, 2) === 1 ? 'commit' : 'abort'
@@ -73,7 +73,7 @@ export interface FetchOptions {
   readonly maxWaitMs?: number
 }
 
-/** One attempt. `trimmed`: the offset is out of range. Undefined: it failed, and may succeed later. */
+/** Fetches once. Returns `trimmed` if the offset is out of range, and undefined after a retriable failure. */
 export async function fetchOnce(
   client: Client,
   place: Place,
@@ -105,7 +105,7 @@ export async function fetchOnce(
   }
 }
 
-/** A listed transaction hides its producer's batches from its first offset up to the next abort marker. */
+/** Filters out aborted records. An aborted transaction covers its producer's batches from its first offset to the next abort marker. */
 function withoutAborted(
   batches: readonly Batch[],
   aborted: readonly { readonly producerId: number | bigint; readonly firstOffset: number }[],

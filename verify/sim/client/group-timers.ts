@@ -3,7 +3,7 @@
 export const SESSION_MS = 700
 export const HEARTBEAT_MS = 100
 
-/** The broker configs that set them for one kind of group. */
+/** Returns the broker configs that set these timers for one group type. */
 export function groupConfigs(kind: 'consumer' | 'share', seed: number): Record<string, string> {
   return {
     [`group.${kind}.session.timeout.ms`]: String(SESSION_MS),

@@ -9,14 +9,14 @@ export class LogCopy {
   readonly place: Place
   readonly batches: Batch[] = []
   nextOffset = 0
-  /** No DeleteRecords has asked for more. */
+  /** The highest offset that any DeleteRecords request has asked for. */
   trimmedBelow = 0
 
   constructor(place: Place) {
     this.place = place
   }
 
-  /** One fetch. */
+  /** Extends the copy with one fetch. */
   async follow(client: Client): Promise<void> {
     const from = this.nextOffset
     const fetched = await fetchOnce(client, this.place, { from, isolation: 'uncommitted' })
@@ -31,7 +31,7 @@ export class LogCopy {
     while (this.nextOffset < end) await this.follow(client)
   }
 
-  /** One DeleteRecords, at most up to `limit`, and often into an open transaction or the middle of a batch. */
+  /** Sends one DeleteRecords, at most up to `limit`, and often into an open transaction or the middle of a batch. */
   async trim(client: Client, limit = Infinity): Promise<void> {
     const offset = Math.min(limit, this.nextOffset) - client.chance.pick([0, 0, 1, 5])
     if (offset <= this.trimmedBelow) return
@@ -57,7 +57,7 @@ export interface LoggedRecord {
   readonly endedAt: number
 }
 
-/** A marker ends all earlier batches of its producer. */
+/** Returns each record with its transaction's outcome. A marker ends all earlier batches of its producer. */
 export function withFates(batches: readonly Batch[]): LoggedRecord[] {
   const nextMarker = new Map<number, Pick<LoggedRecord, 'fate' | 'endedAt'>>()
   return batches

@@ -24,7 +24,10 @@ export interface ProducerOptions {
   readonly timeoutMs: number
 }
 
-/** `failed`: certainly not done. `unknown`: the producer was fenced, perhaps after an earlier attempt had succeeded. */
+/**
+ * `failed`: the transaction certainly did not end as asked. `unknown`: the producer was fenced, but an earlier attempt may have
+ * succeeded.
+ */
 export type EndResult = 'done' | 'failed' | 'unknown'
 
 const FENCED: ReadonlySet<Outcome> = new Set(['PRODUCER_FENCED', 'INVALID_PRODUCER_EPOCH'])
@@ -37,8 +40,8 @@ export class TransactionalProducer {
   readonly #sequences = new Map<string, number>()
   readonly #added = new Set<string>()
   /**
-   * The next transaction needs a new epoch. Version 1 cannot tell a late request from one of the next transaction, so a careful client
-   * takes a new epoch whenever a request without a sequence number, or a batch that it gave up, may still be on its way.
+   * Whether the next transaction needs a new epoch. Version 1 cannot distinguish a late request from one of the next transaction, so
+   * a careful client bumps its epoch whenever an abandoned batch, or a request without a sequence number, may still be in flight.
    */
   needsEpoch = true
 
@@ -67,7 +70,7 @@ export class TransactionalProducer {
     return true
   }
 
-  /** Sends the batches without waiting for one another's responses. False: the transaction must be aborted. */
+  /** Pipelines the batches. Returns false if the transaction must be aborted. */
   async send(place: Place, batches: readonly (readonly Write[])[]): Promise<boolean> {
     if (!(await this.#addPartition(place))) return false
     const sent: Promise<boolean>[] = []
@@ -81,7 +84,7 @@ export class TransactionalProducer {
     return isWritten
   }
 
-  /** False: the transaction must be aborted. */
+  /** Commits an offset within the transaction. Returns false if the transaction must be aborted. */
   async sendOffset(group: string, place: Place, offset: number, metadata: string): Promise<boolean> {
     const { transactionalId, version } = this.#options
     const common = { transactionalId, groupId: group, ...this.#identity }
@@ -183,7 +186,7 @@ export class TransactionalProducer {
         return true
       }
       client.note(`Produce of ${batch.writes[0]?.token} to ${nameOf(place)}: ${outcome}`)
-      // One batch may have overtaken the other on its way.
+      // Pipelined batches may have been reordered in transit.
       if (outcome === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && batch.isPipelined) return false
       if (!isRetriable) expectRefusal('Produce', outcome)
       // A delivery timeout leaves the batch in flight while the transaction is aborted.
@@ -192,7 +195,7 @@ export class TransactionalProducer {
     }
   }
 
-  /** Until it succeeds or is refused for good. */
+  /** Retries the request until it succeeds or fails with a non-retriable error. */
   async #retry<Request, Input, Response, ResponseInput>(
     api: Api<Request, Input, Response, ResponseInput>,
     call: Call<NoInfer<Input>, NoInfer<Response>>,
@@ -214,7 +217,7 @@ function expectRefusal(api: string, outcome: Outcome): void {
   if (!FENCED.has(outcome) && !ABORTABLE.has(outcome)) throw new Error(`${api}: unexpected ${outcome}`)
 }
 
-/** The values are padded, so that segments fill within a seed. */
+/** Builds a batch of the writes. The values are padded, so that segments fill up within one run. */
 export function builderOf({ chance, env, world }: Client, writes: readonly Write[]): BatchBuilder {
   const prefix = Buffer.alloc(world.schemaId === undefined ? 0 : SCHEMA_PREFIX_BYTES)
   if (world.schemaId !== undefined) prefix.writeInt32BE(world.schemaId, 1)

@@ -14,7 +14,7 @@ import {
   type Wanted,
 } from './plan.ts'
 
-/** How long faults and clients work against each other. */
+/** The duration of the phase in which faults are injected while clients run. */
 export const TIMELINE_MS = 3_000
 
 /** The coverage counters that a long run of aimed plans must reach. */
@@ -95,7 +95,7 @@ function planBuilds(chance: Prng, nodes: number, wanted: BuildCount | undefined)
   return Array.from({ length: nodes }, (_, i) => ((first + i) % nodes < released ? 'released' : 'today'))
 }
 
-/** Few enough that the cluster serves most of the time: a fault that finds no work in progress tests nothing. */
+/** Plans few enough faults that the cluster serves most of the time, because a fault that interrupts no work tests nothing. */
 function planFaults(
   chance: Prng,
   nodes: number,
@@ -118,7 +118,7 @@ function planFaults(
     ...(chance.chance(0.5) ? [chance.pick(['client-crash', 'one-way', 'slow-link'] as const)] : []),
   ].map((name, index) => ({ index, name, atMs: atMs() }))
   if (moments.length > 0) return { faults, aimed }
-  // There is nothing to aim at, so they strike at their times.
+  // There is no moment to aim at, so these faults are injected at fixed times.
   const timed = aimed.flatMap(({ index, name, atMs }) => (name === 'drain' ? [] : [{ index, name, atMs }]))
   return { faults: [...faults, ...timed], aimed: [] }
 }

@@ -1,5 +1,5 @@
-// The bucket that the nodes of a seed share, with bounds so small and times so short that everything that happens to old records happens
-// within a seed: they are copied, leave the disks, are read back, expire, and what nothing leads to goes.
+// Tiered storage settings for the bucket that a seed's nodes share. Limits and intervals are so small that one run covers the whole
+// life cycle: upload, local deletion, remote reads, expiry, and the removal of orphaned objects.
 
 import type { BrokerConfigs } from '../../../src/base/config/broker-configs.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
@@ -9,7 +9,7 @@ import type { TieringBounds, TierPace } from '../../../src/tiering/tier-pace.ts'
 export interface TieringPlan {
   readonly bounds: TieringBounds
   readonly cacheBytes: number
-  /** The topic that lasts is tiered from its beginning. */
+  /** Whether the long-lived topic is tiered from its creation. */
   readonly lasts: boolean
 }
 
@@ -53,7 +53,7 @@ export function planTiering(chance: Prng): TieringPlan {
   }
 }
 
-/** Of every node of today's build. */
+/** Returns the tiered storage configs for nodes of the current build. */
 export function bucketConfig({ cacheBytes }: TieringPlan): Readonly<Partial<Record<keyof BrokerConfigs, string>>> {
   return {
     ...SIM_S3_CONFIGS,
@@ -62,7 +62,7 @@ export function bucketConfig({ cacheBytes }: TieringPlan): Readonly<Partial<Reco
   }
 }
 
-/** Of a topic whose older records go from the disks; how many stay differs. */
+/** Returns the configs of a tiered topic, with a randomly chosen local retention. */
 export function tieredConfigs(chance: Prng): Readonly<Record<string, string>> {
   const keeps = chance.pick([
     { 'local.retention.bytes': '1', 'local.retention.ms': '-2' },

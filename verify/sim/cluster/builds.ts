@@ -1,4 +1,4 @@
-// The builds of the product that the nodes of a seed may run: today's, and a released one, whose sources are imported beside it.
+// The builds that simulated nodes can run: the current one, and a released one whose sources are imported alongside it.
 
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -8,10 +8,10 @@ import { releasedSources } from '../../../harness/released/checkout.ts'
 import type { Release, ReleasedVersion } from '../../../harness/released/releases.ts'
 
 export type Build = 'today' | 'released'
-/** How many builds a seed's nodes run. A version means two: today's and that release. */
+/** How many builds a seed's nodes run. A version means two: the current build and that release. */
 export type BuildCount = 'one' | 'two' | ReleasedVersion
 
-/** What the simulation asks of a node, whichever build it runs. */
+/** The interface that the simulation needs from a node of any build. */
 export type RunningNode = Pick<Chronik, 'admin' | 'losses' | 'stop'> &
   /** Not every release has these. */
   Partial<Pick<Chronik, 'leave' | 'registry' | 'tiers'>>
@@ -20,7 +20,7 @@ export interface Product {
 }
 export type Products = Readonly<Partial<Record<Build, Product>>>
 
-/** The released build is loaded only where a seed needs it: that takes each process a while. */
+/** Loads the released build only if the seed needs it, because the import is slow in each process. */
 export async function loadProducts(release: Release | undefined): Promise<Products> {
   if (release === undefined) return { today: Chronik }
   const file = path.join(releasedSources(release), 'server', 'chronik.ts')

@@ -1,4 +1,4 @@
-// What a feature may do with any cluster, whether it is the main one or one of its own.
+// The operations that a feature can use on any simulated cluster, whether it is the main one or the feature's own.
 
 import type { Cluster } from '../../../src/client/cluster.ts'
 import type { Env } from '../../../src/env/env.ts'

@@ -18,12 +18,12 @@ import { type EnvWrap, NODE_PORT, SimNode } from './node.ts'
 type ClientOptions = Omit<ConstructorParameters<typeof Cluster>[1], 'bootstrap'>
 
 export class MainCluster implements ClusterHandle {
-  /** Also spares and retired nodes. The index is the node id minus 1. */
+  /** All nodes, including spares and retired ones. The index is the node id minus 1. */
   readonly machines: readonly SimNode[]
   readonly faults: FaultInjector
   readonly tiers: TierWatch | undefined
   readonly downgrades: DowngradeWatch
-  /** These stand between each node and its ports, the first one innermost. */
+  /** Wrappers around each node's environment, innermost first. */
   readonly wraps: EnvWrap[] = []
   readonly #world: World
 
@@ -70,7 +70,7 @@ export class MainCluster implements ClusterHandle {
     return this.machines.filter(({ service }) => service === 'in')
   }
 
-  /** Without a node that was wiped, which the cluster refuses. */
+  /** The ids of the nodes in service, except a wiped node, which the cluster rejects. */
   get ids(): readonly number[] {
     return this.nodes.filter(({ wiped }) => !wiped).map(({ id }) => id)
   }
@@ -83,10 +83,10 @@ export class MainCluster implements ClusterHandle {
     return this.nodes.every(({ isUp, wiped }) => isUp || wiped)
   }
 
-  /** Whether the process of this start of the node still runs. */
+  /** Whether the process from the node's `start`-th start is still running. */
   readonly isAlive = (id: number, start: number): boolean => this.machines[id - 1]?.runs(start) === true
 
-  /** The ids of the nodes that lead something. */
+  /** The ids of the nodes that lead at least one Raft group. */
   readonly leaders = (): number[] => this.#world.invariants.leaders(this.isAlive)
 
   host(id: number): SimHost {

@@ -1,5 +1,4 @@
-// A simulated node: the product's own composition root on simulated ports, started again whenever it has died, and the
-// ways in which it can be made to die.
+// A simulated node: the real server on a simulated environment, restarted whenever it dies, with methods to crash it in various ways.
 
 import type { ClusterAdmin } from '../../../src/admin/cluster-admin.ts'
 import type { LossAdmin } from '../../../src/admin/loss-admin.ts'
@@ -32,18 +31,18 @@ const WATCH_MS = 20
 /** What a node finds in place of its data if the volume is not mounted. */
 const BARE_MOUNT_POINT = '/var/unmounted'
 
-/** Small bounds, and times that fit into a seed. */
+/** Small limits and short intervals, to fit into one simulated run. */
 const CONFIG: Readonly<Record<string, string>> = {
   'offsets.topic.num.partitions': '2',
   'group.initial.rebalance.delay.ms': '50',
   'group.min.session.timeout.ms': '500',
   'log.retention.check.interval.ms': '1000',
   'log.cleaner.min.cleanable.ratio': '0.1',
-  // The node's clock jumps; what the clients' clocks say must not be refused for that.
+  // The node's clock jumps, which must not make it reject the clients' timestamps.
   'log.message.timestamp.after.max.ms': '86400000',
 }
 
-/** What stands between the product and its ports: where errors are planted. */
+/** Wraps a node's environment, for instance to plant a bug. */
 export type EnvWrap = (env: Env, nodeId: number) => Env
 
 export const nodeHost = (id: number): string => `node-${id}`
@@ -75,32 +74,32 @@ export class SimNode {
   readonly #shutdowns: ShutdownWatch
   #chronik: RunningNode | undefined
   #restartAtMs: number | undefined = 0
-  /** While there is one, the disk may make the node fail by itself. */
+  /** The active disk faults. While there is one, the node is allowed to fail on its own. */
   readonly diskFaults = new Set<symbol>()
   #fatalsSeen = 0
   starts = 0
-  /** What it begins as, from its next start on. */
+  /** The build that the node runs from its next start on. */
   build: Build
-  /** What its present or last process is. */
+  /** The build of the node's current or last process. */
   #begun: Build
   #begunMs = 0
-  /** Its data is gone, and it must be refused from then on. */
+  /** Whether the node's data was wiped, after which the cluster must reject it. */
   wiped = false
-  /** As an operator gives it at each start. */
+  /** The id of the lost data directory, which the operator passes at each start. */
   #lostDirectory: string | undefined
   /** A spare has not been started yet. A node that is away is not restarted. A retired node is switched off for good. */
   service: 'spare' | 'in' | 'away' | 'retired'
-  /** Whether it is started with a Raft port. A single node needs one only to grow. */
+  /** Whether the node starts with a Raft port. A standalone node needs one only to grow into a cluster. */
   hasRaftPort: boolean
-  /** Whether it is started without a node id, so that the controller assigns one. */
+  /** Whether the node starts without a node id, so that the controller assigns one. */
   omitsNodeId = false
-  /** While true, it is started on an empty directory, with `--join` unless it is the only founder. The cluster must refuse it. */
+  /** While true, the node starts on an empty directory, with `--join` unless it is the only founder. The cluster must reject it. */
   isUnmounted = false
-  /** Whether the cluster has removed it, after which it may refuse to run. */
+  /** Whether the cluster has removed this node, after which it may refuse to run. */
   isRemoved: () => boolean = () => false
-  /** Of its present or last process. */
+  /** The metadata view of the node's current or last process. */
   metadata: MetadataView | undefined
-  /** The nodes that it asks for admission; undefined for a founder. */
+  /** The nodes that this node contacts to join. Undefined for a founder. */
   #seeds: readonly number[] | undefined
 
   constructor(options: SimNodeOptions) {
@@ -127,7 +126,7 @@ export class SimNode {
     return this.#chronik !== undefined && this.host.alive && !this.host.paused
   }
 
-  /** Undefined until it serves. */
+  /** The running server, or undefined until it serves. */
   get running(): RunningNode | undefined {
     return this.#chronik
   }
@@ -136,22 +135,22 @@ export class SimNode {
     return this.#begun === 'released'
   }
 
-  /** What its operator tells it; undefined while it does not run. */
+  /** The node's admin interface, or undefined while it is down. */
   get admin(): ClusterAdmin | undefined {
     return this.#chronik?.admin
   }
 
-  /** Of formats: the one in force, as far as it knows. Version 0.1.0 does not say it. */
+  /** The active feature level as this node knows it. Version 0.1.0 does not report one. */
   get level(): number {
     return this.#chronik?.admin.view().level?.inForce ?? Level.FIRST
   }
 
-  /** What its operator may have to accept as lost; undefined while it does not run. */
+  /** The node's interface for accepting data loss, or undefined while it is down. */
   get losses(): LossAdmin | undefined {
     return this.#chronik?.losses
   }
 
-  /** Starts it, and watches from then on that it runs. */
+  /** Starts the node, and from then on restarts it whenever it has died. */
   watch(): void {
     if (this.service === 'retired') return
     this.#downgrades.isOpen()
@@ -176,7 +175,7 @@ export class SimNode {
     this.kill()
   }
 
-  /** Begins a process now, if none runs. */
+  /** Starts a process now, unless one is running. */
   boot(): void {
     if (this.host.alive || this.service !== 'in') return
     this.#restartAtMs = undefined
@@ -224,7 +223,7 @@ export class SimNode {
     this.#simulation.network.renumber(this.host.name, lagMs)
   }
 
-  /** Version 0.1.0 does not wait until its name leads to it. */
+  /** Version 0.1.0 does not wait until its host name resolves to its own address. */
   get #listensOn(): { readonly host: string; readonly advertisedHost?: string } {
     const { moves, release } = this.#plan
     const { name } = this.host
@@ -281,13 +280,13 @@ export class SimNode {
   #encryption(): Encryption {
     const { encryption, release } = this.#plan
     if (encryption !== 'changing') return encryption
-    // Version 0.1.0 can't encrypt.
+    // Version 0.1.0 does not support encryption between nodes.
     const count = release === FIRST_RELEASE ? 2 : 3
     const policies = (['preferred', 'accepted', 'required'] as const).slice(0, count)
     return policies[(this.starts + this.id) % policies.length]!
   }
 
-  /** SIGKILL; started again after `downMs`, or soon. */
+  /** Simulates SIGKILL. The node restarts after `downMs`, or shortly if that is omitted. */
   kill(downMs?: number): void {
     this.host.kill()
     this.#noteDeath(downMs)
@@ -304,7 +303,7 @@ export class SimNode {
     this.#noteDeath()
   }
 
-  /** Found at the next start. The metadata must be there: a node that has not joined yet has nothing to lose. */
+  /** Corrupts the journal, which the next start detects. The node must be up, because one that has not joined has nothing to lose. */
   damageJournal(chance: Prng): void {
     if (this.wiped || !this.isUp) return
     this.host.kill()
@@ -312,7 +311,7 @@ export class SimNode {
     this.#noteDeath()
   }
 
-  /** The same holds for it. The operator knows how the lost directory was called. */
+  /** Replaces the disk of a node that is up with an empty one. The operator passes the lost directory's id at the next start. */
   newDisk(): void {
     if (this.wiped || !this.isUp) return
     this.host.kill()
@@ -325,7 +324,7 @@ export class SimNode {
     return start === this.starts && this.host.alive
   }
 
-  /** Kills or cuts at the n-th step of its disk from now on. */
+  /** Kills the node or cuts its power after `steps` more disk operations. */
   crashAtStep(steps: number, crash: 'kill' | 'cut', then: () => void = () => {}): void {
     let left = steps
     this.host.onDiskStep = () => {
@@ -339,13 +338,13 @@ export class SimNode {
     }
   }
 
-  /** A clean stop, and a start; what goes wrong is told, unless the disk made it. */
+  /** Stops the node cleanly and restarts it. A failure is reported unless a disk fault caused it. */
   restart(): void {
     const { starts } = this
     this.stop().catch((error: unknown) => this.#startFailed(starts, error, 'stop'))
   }
 
-  /** A clean stop, as `chronik start` does it on a signal, and a start. */
+  /** Stops the node cleanly, as `chronik start` does on a signal, and schedules its restart. */
   async stop(): Promise<void> {
     const chronik = this.#chronik
     if (chronik === undefined) return
@@ -361,7 +360,7 @@ export class SimNode {
         up.map(({ nodeId }) => nodeId),
       )
     }
-    // The process ends where that takes too long, as with a disk that is slow.
+    // The process exits anyway if the shutdown takes too long, for instance on a slow disk.
     const late = new Promise<void>((resolve) => this.#simulation.after(STOP_MS_MAX, resolve))
     await Promise.race([chronik.stop(), late])
     if (!this.runs(starts)) return
@@ -374,7 +373,7 @@ export class SimNode {
     this.#restartAtMs = downMs === undefined ? undefined : this.#simulation.nowMs + downMs
   }
 
-  /** A start may fail where the disk made it fail, and only there. */
+  /** Reports a failed start, unless a disk fault explains it. */
   #startFailed(start: number, error: unknown, what = 'start'): void {
     if (start !== this.starts || !this.host.alive) return
     if (error instanceof Error && error.name === 'NodeRemovedError' && this.isRemoved()) {

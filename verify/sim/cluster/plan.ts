@@ -1,5 +1,5 @@
-// What one seed will do: its clients and its faults, drawn before anything runs, so that leaving out one fault leaves the
-// others as they were.
+// The plan of one seed: its clients and its faults. It is drawn before anything runs, so that omitting one fault does not change the
+// others.
 
 import type { Encryption } from '../../../src/peers/transport/encryption.ts'
 import { Level } from '../../../src/base/format-level.ts'
@@ -16,35 +16,35 @@ import { planStoreFaults, type StoreFaultName } from '../faults/store-faults.ts'
 import { STOP_FAULTS, type StopFaultName } from '../faults/shutdown-faults.ts'
 import type { BuildFaultName } from '../faults/upgrades.ts'
 
-/** `full`: 30 virtual seconds. `short`: 5. */
+/** The length of a run: 30 simulated seconds for `full`, and 5 for `short`. */
 export type Mode = 'full' | 'short'
 
-/** Of one node; each strikes a random one. */
+/** Faults that affect a single, randomly chosen node. */
 export const FAULTS = [
-  /** The process ends; the page cache stays. */
+  /** The process is killed, but the page cache survives. */
   'kill',
-  /** What was not synced may be lost. */
+  /** Unsynced writes may be lost. */
   'power-cut',
-  /** Killed at some step of the disk. */
+  /** The process is killed at a random disk operation. */
   'kill-at-step',
-  /** Power cut at some step of the disk. */
+  /** The power fails at a random disk operation. */
   'cut-at-step',
-  /** Killed, and then the power fails, before or during the recovery. */
+  /** The process is killed, and then the power fails before or during recovery. */
   'kill-then-cut',
-  /** Crash after crash, each during the recovery from the one before. */
+  /** The node crashes repeatedly, each time while it recovers from the previous crash. */
   'crash-loop',
-  /** Nothing of the disk moves. */
+  /** No disk operation completes for a while. */
   'disk-stall',
   'disk-full',
   /** An fsync fails, which must end the process. */
   'sync-error',
-  /** Connections end in mid-frame. */
+  /** Connections are reset in the middle of a frame. */
   'reset',
   'slow-link',
-  /** Requests arrive, answers don't, or the other way round. */
+  /** Requests arrive but responses don't, or vice versa. */
   'one-way',
   'clock-jump',
-  /** A client ends without a word, and another takes its place. */
+  /** A client dies without closing its connections, and another replaces it. */
   'client-crash',
 ] as const
 export type FaultName = (typeof FAULTS)[number]
@@ -57,32 +57,32 @@ export type SomeFaultName =
   | StopFaultName
 const ALL_FAULTS: readonly SomeFaultName[] = [...FAULTS, ...CLUSTER_FAULTS]
 
-/** What somebody asked for, in the place of what the seed draws. */
+/** Settings that the user asked for, which override the seed's random choices. */
 export interface Wanted {
   readonly nodes?: number | undefined
   readonly builds?: BuildCount | undefined
 }
 
-/** What a planted error takes to show, where most seeds don't have it. */
+/** Conditions that a planted bug needs in order to show, and that most seeds lack. */
 export interface Conditions {
-  /** The faults are drawn from these, and there are some. */
+  /** Faults are drawn only from this list, and at least one is planned. */
   readonly faults?: readonly SomeFaultName[]
   /** Faults are aimed at these moments, instead of the features' own. */
   readonly moments?: readonly string[]
-  /** These, in the place of what the seed draws. */
+  /** Damage faults that replace the seed's random choice. */
   readonly damages?: readonly DamageFaultName[]
-  /** Whom these strike. */
+  /** The id of the node that the damage faults hit. */
   readonly victim?: number
-  /** Of the disks of all nodes. */
+  /** The factor by which every node's syncs are slowed. */
   readonly syncSlowness?: number
-  /** There is an object store. */
+  /** Enables tiered storage. */
   readonly tiers?: true
   readonly storeFaults?: readonly StoreFaultName[]
-  /** In the end, two disks are lost. */
+  /** Two disks are lost at the end of the run. */
   readonly lastLoss?: true
-  /** Nodes have another address after each start. */
+  /** Nodes get a new address at each start. */
   readonly moves?: true
-  /** Where there are two builds. */
+  /** Applies only to a cluster of two builds. */
   readonly upgradeDelayMs?: number
   readonly stopWaitMs?: number
   readonly storage?: Plan['storage']
@@ -94,14 +94,14 @@ export interface PlannedFault {
   readonly atMs: number
 }
 
-/** A fault that waits, from `atMs` on, for a client to reach `moment`, and then strikes the node that the client is talking to. */
+/** A fault that waits, from `atMs` on, for a client to reach `moment`, and then hits the node that the client is talking to. */
 export interface AimedFault {
   readonly index: number
-  /** `drain` moves the node's leaderships away in good order. */
+  /** `drain` gracefully transfers the node's leaderships to other nodes. */
   readonly name: SomeFaultName | 'drain'
   readonly atMs: number
   readonly moment: string
-  /** From the moment to the strike. A replicated write takes about 2 ms. */
+  /** The delay between the moment and the fault. A replicated write takes about 2 ms. */
   readonly lagMs: number
 }
 
@@ -109,71 +109,71 @@ export interface ProducerPlan {
   readonly acks: 'all' | 1 | 0
   readonly idempotent: boolean
   readonly codec: Codec
-  /** Operations that run at the same time. */
+  /** The number of concurrent operations. */
   readonly lanes: number
   readonly pauseMs: number
-  /** How often a record is large enough for its batch to go straight to the segment. */
+  /** The fraction of records that are large enough for their batch to bypass the journal. */
   readonly largeShare: number
   readonly lingerMs: number
-  /** Whose client it behaves as, where batches fail that others follow. */
+  /** The client library that the producer imitates when a batch fails while later ones are in flight. */
   readonly manner: 'chronik' | Manner
 }
 
 export interface Plan {
   readonly mode: Mode
   readonly nodes: number
-  /** Further machines, with the next ids, that may join the cluster. */
+  /** The number of spare machines, with the next ids, that may join the cluster. */
   readonly spares?: number
-  /** By node: what it begins as, where there are two builds. */
+  /** The initial build of each node. Undefined if all nodes run the current build. */
   readonly builds: readonly Build[] | undefined
-  /** Which release the other build is. */
+  /** The release that the `released` nodes run. */
   readonly release: Release | undefined
   /** When all nodes are upgraded. A release that lacks the features under test can't stay in the cluster during the faults. */
   readonly upgrade: 'before faults' | 'after faults' | undefined
   /** Whether the latest feature level is required right after the faults. Otherwise a feature requires it when it has finished. */
   readonly needsLatestLevel: boolean
-  /** How long after the last upgrade the cluster begins to write what the released build can't read; -1: it never does. */
+  /** The delay between the last node's upgrade and the rise of the feature level, which rules out a rollback. -1 means never. */
   readonly upgradeDelayMs: number | undefined
-  /** For how long a node that is told to stop waits until the others can do without it. */
+  /** How long a stopping node may wait until the others can do without it. */
   readonly stopWaitMs: number
-  /** Of what nodes send each other; `changing`: each start of a node brings another policy. */
+  /** The encryption policy between nodes. With `changing`, a node uses a different policy at each start. */
   readonly encryption: Encryption | 'changing'
   /**
-   * Nodes have another address after each start, perhaps one that another node had, and the name server hears of it late. Half of them
-   * listen on their own names.
+   * Whether nodes get a new address at each start, possibly one that another node had, while DNS is updated late. Half of the nodes
+   * listen on their own host names.
    */
   readonly moves: boolean
-  /** By node: how many times as long as a fast disk's its syncs take. */
+  /** For each node, the factor by which its syncs are slower than a fast disk's. */
   readonly syncSlowness: readonly number[]
-  /** How long faults and clients work against each other. */
+  /** The duration of the phase in which faults are injected while clients run. */
   readonly durationMs: number
   readonly faults: readonly PlannedFault[]
   readonly aimed: readonly AimedFault[]
   /** The share of requests that are held back and arrive after their sender has given up. */
   readonly delayedShare: number
-  /** The only node that may lose data for good; every topic has replicas on others then. */
+  /** The only node that may lose data permanently. If set, every topic has replicas on other nodes. */
   readonly victim: number | undefined
-  /** How many times as long the clients' pauses are while faults strike. */
+  /** The factor by which the clients' pauses are lengthened during the fault phase. */
   readonly leisure: number
   readonly producers: readonly ProducerPlan[]
   readonly readers: number
   readonly members: number
   readonly partitions: number
   readonly segmentBytes: number
-  /** So that replicas that are behind are installed with the metadata. */
+  /** The number of metadata records between snapshots. With a low value, lagging replicas must install a snapshot. */
   readonly metadataSnapshotRecords: number
-  /** How often logs are compacted that are to be. */
+  /** The interval at which compacted topics are cleaned. */
   readonly compactionMs: number
   readonly storage: Partial<Omit<StoreOptions, 'directory'>>
-  /** There is an object store, and topics whose older records go there. */
+  /** Set if the seed has an object store and tiered topics. */
   readonly tiering: TieringPlan | undefined
-  /** The power fails once more before everything is read, so that nothing counts that was not durable. */
+  /** Whether the power is cut before the final read, so that only durable data is read. */
   readonly lastCut: boolean
-  /** A clean stop and a start before the last reading. */
+  /** Whether the nodes are cleanly restarted before the final read. */
   readonly lastStop: boolean
   /**
-   * Instead of both, two disks are lost at once, and an operator accepts that. Every topic has three replicas then, and none is
-   * damaged: the last one could not be healed.
+   * Whether, instead of `lastCut` and `lastStop`, two disks are lost at once and an operator accepts the loss. Every topic then has
+   * three replicas, and no damage is injected, because the last replica could not be healed.
    */
   readonly lastLoss: boolean
   /** Broker configs that version 0.2.0 has too. */
@@ -183,14 +183,14 @@ export interface Plan {
 }
 
 /**
- * What a seed costs is what its clients do, and most errors show in what happens around a fault, not in how much: so mostly they take
- * their time, and more seeds are run. Some seeds are busy, for what takes load.
+ * A seed's CPU cost comes from its clients, and most bugs show around a fault regardless of the load. So most seeds have slow
+ * clients, which allows more seeds to run. Some seeds are busy, for bugs that need load.
  */
 const LEISURE = [1, 3, 3, 3, 3, 5, 5, 5] as const
 
 const STOPS_FROM = 2_000
 
-/** Mostly three. */
+/** The cluster sizes to draw from, weighted toward three. */
 const NODES = [1, 3, 3, 3, 3, 3, 3, 5] as const
 const KIB = 1024
 
@@ -209,7 +209,7 @@ export function makePlan(chance: Prng, mode: Mode, wanted: Wanted = {}, conditio
       ? planStoreFaults(chance.split('store'), durationMs, conditions.storeFaults)
       : []
   const drawnWaitMs = chance.split('stopping').pick([0, 1_000, 4_000])
-  // Whoever wants certain faults wants no nodes that are told to stop beside them.
+  // If specific faults were requested, no graceful stops are added to them.
   const stopWaitMs = conditions.stopWaitMs ?? (conditions.faults === undefined ? drawnWaitMs : 0)
   const stops = nodes > 1 && stopWaitMs > 0 && others.length > 0 ? planStops(chance.split('stops'), full) : []
   const faults = [...others, ...damages, ...upgrades, ...ofStore, ...stops]
@@ -279,7 +279,7 @@ export function hasFeatures(release: Release | undefined): boolean {
 
 const durationMsOf = (full: boolean): number => (full ? 30_000 : 5_000)
 
-/** Each seed has its own kinds and rates; some have none, to show that what is found is not the faults' doing. */
+/** Each seed has its own kinds and rates of faults. Some seeds have none, to show whether a problem also occurs without faults. */
 function planFaults(chance: Prng, nodes: number, full: boolean, only?: readonly SomeFaultName[]): PlannedFault[] {
   const all = only ?? (nodes > 1 ? ALL_FAULTS : FAULTS)
   if (chance.chance(0.08) && only === undefined) return []
@@ -294,7 +294,7 @@ function planFaults(chance: Prng, nodes: number, full: boolean, only?: readonly 
     .map((fault, index) => ({ ...fault, index }))
 }
 
-/** In some of the seeds that have faults at all. */
+/** Plans damage faults, in some of the seeds that have other faults. */
 function planDamages(
   chance: Prng,
   nodes: number,
@@ -304,7 +304,7 @@ function planDamages(
 ): PlannedFault[] {
   if (damages === undefined && (nodes === 1 || from === 0 || !chance.chance(0.3))) return []
   const struck = chance.pick(['wipe', 'bit-flip', 'journal-damage'] as const)
-  // An emptied disk is left alone, or has its place taken.
+  // The operator either leaves a wiped node alone, or declares its disk replaced.
   const isReplaced = struck === 'wipe' && chance.split('operator').chance(0.6)
   const names: DamageFaultName[] = [isReplaced ? 'new-disk' : struck]
   if (chance.chance(0.5)) names.push('bit-flip')
@@ -313,7 +313,10 @@ function planDamages(
   })
 }
 
-/** Clusters of two builds are formed by the released one alone, as those are that are upgraded, by both, or, seldom, by today's alone. */
+/**
+ * Draws each node's initial build. A cluster of two builds is formed by released nodes only (as before an upgrade), by a mix, or
+ * rarely by current nodes only.
+ */
 function planBuilds(chance: Prng, nodes: number, wanted?: BuildCount): Build[] | undefined {
   const drawn = chance.chance(1 / 3) ? 'two' : 'one'
   if (nodes === 1 || (wanted ?? drawn) === 'one') return undefined
@@ -321,7 +324,7 @@ function planBuilds(chance: Prng, nodes: number, wanted?: BuildCount): Build[] |
   return Array.from({ length: nodes }, () => (chance.chance(released) ? 'released' : 'today'))
 }
 
-/** There is something to upgrade, or to take back, each time, unless other faults come in between. */
+/** Plans upgrades and downgrades so that each has a node to change, unless other faults interfere. */
 function planUpgrades(chance: Prng, builds: readonly Build[], full: boolean, from: number): PlannedFault[] {
   const count = full ? chance.between(2, 8) : chance.between(1, 3)
   let released = builds.filter((build) => build === 'released').length
@@ -337,7 +340,7 @@ function planUpgrades(chance: Prng, builds: readonly Build[], full: boolean, fro
     })
 }
 
-/** Their indices lie far above those of the others, which don't depend on them. */
+/** Plans graceful stops. Their indices are far above those of the other faults, which are therefore unaffected. */
 function planStops(chance: Prng, full: boolean): PlannedFault[] {
   const count = chance.between(0, full ? 4 : 1)
   return Array.from({ length: count }, (_, i) => ({
@@ -362,18 +365,21 @@ function planProducer(
   }
 }
 
-/** The slower a disk, the longer it is between what is written and what is safe. */
+/** Draws each node's sync slowness. A slower disk widens the window in which a write is not yet durable. */
 function planDisks(chance: Prng, nodes: number, all = chance.pick([1, 1, 10, 60])): number[] {
   return Array.from({ length: nodes }, () => (nodes === 1 ? 1 : chance.chance(0.2) ? chance.pick([1, 20, 100]) : all))
 }
 
-/** Segments are closed once more is written to them, and only closed ones go into the bucket. */
+/**
+ * Storage options with frequent writebacks, because a segment is sealed only when more is written to it, and only sealed ones are
+ * tiered.
+ */
 export const planClosing = (chance: Prng): Plan['storage'] => ({
   writebackBytes: chance.pick([2, 8, 8]) * KIB,
   idleWritebackMs: chance.pick([100, 300, 1_000]),
 })
 
-/** Small enough that files are rolled, recycled and written back all the time. */
+/** Storage limits so small that files are constantly rolled, recycled and written back. */
 export function planStorage(chance: Prng): Plan['storage'] {
   const journalFileBytes = chance.pick([128, 256, 512]) * KIB
   return {
@@ -387,9 +393,9 @@ export function planStorage(chance: Prng): Plan['storage'] {
     freeBytesMin: 1024 * KIB,
     probeMs: 200,
     idleWritebackMs: chance.pick([200, 2_000, 10_000]),
-    // With a small one memory is used again all the time, and readers go to the disk.
+    // With a small cache, memory is constantly reused and reads go to the disk.
     tailCacheBytes: chance.split('cache').pick([0, 32, 65_536, 65_536]) * KIB,
-    // With the small one, appends often wait for writebacks.
+    // With the small limit, appends often wait for writebacks.
     dirtyBytesMax: chance.split('tails').pick([64, 65_536, 65_536]) * KIB,
     indexEntriesMax: chance.split('index entries').pick([8, 524_288]),
     indexSaveBytes: chance.split('index saves').pick([4, 32_768]) * KIB,

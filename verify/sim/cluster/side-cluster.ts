@@ -13,7 +13,7 @@ import type { ClusterHandle } from './handle.ts'
 export const SUPERVISE_MS = 100
 
 export interface SideClusterOptions extends Pick<SimClusterOptions, 'hostPrefix' | 'nodes' | 'config' | 'bounds'> {
-  /** Its nodes may refuse to start, or exit. */
+  /** Whether its nodes are allowed to exit or refuse to start. */
   readonly mayRefuse?: boolean
 }
 
@@ -58,7 +58,7 @@ export class SideCluster implements ClusterHandle {
     this.#restartAtMs.set(id, this.#world.nowMs + downMs)
   }
 
-  /** Starts each node that is not running and is due. Its owner calls this every `SUPERVISE_MS`. */
+  /** Starts each stopped node whose restart is due. The cluster's owner calls this every `SUPERVISE_MS`. */
   supervise(): void {
     for (const id of this.ids) {
       const host = this.host(id)

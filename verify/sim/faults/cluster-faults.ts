@@ -1,57 +1,57 @@
-// Faults that need more than one node: who leads is struck, several at once or one after the other, and the links between nodes.
+// Faults that need several nodes: failures of leaders, simultaneous or cascading failures, and failures of the links between nodes.
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { FaultTargets, Strike } from './injector.ts'
 import type { SimNode } from '../cluster/node.ts'
 
 export const CLUSTER_FAULTS = [
-  /** The node that leads some partition or the metadata. */
+  /** Kills a node that leads a partition or the metadata log. */
   'kill-leader',
   'cut-leader',
-  /** The leader, and then another in the middle of the election or of the catching up. */
+  /** Kills the leader, and then another node during the election or the catch-up. */
   'kill-in-election',
-  /** A follower is away for a while, and dies again while it catches up or truncates. */
+  /** A follower is down for a while, and is killed again while it catches up or truncates. */
   'kill-in-catch-up',
   'kill-majority',
   'kill-all',
   'cut-all',
-  /** All are killed; before they are back, the power fails. */
+  /** All nodes are killed, and the power fails before they have recovered. */
   'kill-all-then-cut',
-  /** One after the other, the next while the others still recover, in any order. */
+  /** Nodes are killed one by one in random order, each while the others still recover. */
   'cascade',
-  /** Away for seconds. */
+  /** A node stays down for several seconds. */
   'long-down',
-  /** SIGSTOP, SIGCONT. */
+  /** A node is paused and later resumed, as by SIGSTOP and SIGCONT. */
   'pause',
   'pause-leader',
-  /** Each in turn, in good order or not, the next once the one before is back. */
+  /** Each node is restarted in turn, cleanly or not, once the previous one is back. */
   'rolling-restart',
-  /** Two sides, clients on either. */
+  /** The network splits into two sides, with clients on both. */
   'partition',
   'isolate-leader',
-  /** The same for long enough that another leads, while clients still reach the one that was deposed. */
+  /** Isolates the leader until another is elected, while clients still reach the deposed one. */
   'depose-leader',
-  /** Between nodes, one direction. */
+  /** A link between nodes fails in one direction. */
   'node-one-way',
-  /** Two sides, and one node that reaches both. */
+  /** The network splits into two sides, but one node reaches both. */
   'bridge',
-  /** Connections between nodes end in mid-frame. */
+  /** Connections between nodes are reset in the middle of a frame. */
   'node-reset',
   'slow-node-link',
-  /** Short interruptions, again and again: what loss looks like above TCP. */
+  /** Repeated short stalls, which is how packet loss appears above TCP. */
   'flaky-link',
 ] as const
 export type ClusterFaultName = (typeof CLUSTER_FAULTS)[number]
 
-/** What takes data away for good: of one node in a seed, which the others make up for. */
+/** Faults that destroy data permanently. They hit only one node per seed, so the others can make up for the loss. */
 export const DAMAGE_FAULTS = [
-  /** A machine with an empty disk in the place of one that held data: it must be refused. */
+  /** A node returns with an empty disk, and the cluster must reject it. */
   'wipe',
-  /** A bit of a segment or a snapshot is another one. */
+  /** A bit flips in a segment or a snapshot. */
   'bit-flip',
-  /** A bit of the journal is: the node ends, and begins anew as a suspect. */
+  /** A bit flips in the journal. The node exits, and restarts empty as a suspect. */
   'journal-damage',
-  /** An empty disk in the place of the old one, as an operator says at the start: the node gets everything from the others. */
+  /** The operator replaces a node's disk and declares that at its start. The node copies everything from the others. */
   'new-disk',
 ] as const
 export type DamageFaultName = (typeof DAMAGE_FAULTS)[number]
@@ -113,14 +113,14 @@ export const CLUSTER_STRIKES: Readonly<Record<ClusterFaultName, Strike>> = {
   'flaky-link': flakyLink,
 }
 
-/** Some node that leads something; a random one where nobody does. */
+/** Picks a node that leads some group, or a random node if none does. */
 function leader({ leaders, nodes }: FaultTargets, chance: Prng): SimNode {
   const ids = leaders()
   const id = ids.length === 0 ? undefined : chance.pick(ids)
   return nodes.find((node) => node.id === id) ?? chance.pick(nodes)
 }
 
-/** Until it is started again; undefined: soon. */
+/** Draws how long a node stays down. Undefined means the default short delay. */
 function downMs(chance: Prng): number | undefined {
   return chance.chance(0.6) ? undefined : chance.between(0, 2_500)
 }
@@ -196,7 +196,7 @@ function rollingRestart(targets: FaultTargets, chance: Prng, left: readonly SimN
   targets.later(100, next)
 }
 
-/** Between the sides nothing passes for a while. */
+/** Blocks all traffic between the two sides for a while. */
 function cut(
   targets: FaultTargets,
   chance: Prng,

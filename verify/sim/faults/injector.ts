@@ -1,5 +1,4 @@
-// Carries out the faults that a plan drew. What a fault needs of chance is drawn from a generator of its own, so that
-// leaving out another fault doesn't change it.
+// Injects the faults of a plan. Each fault has its own random generator, so that omitting another fault doesn't change it.
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { Simulation } from '../../../src/env/sim/simulation.ts'
@@ -15,16 +14,16 @@ const HOUR_MS = 3_600_000
 
 export interface FaultTargets {
   readonly simulation: Simulation
-  /** The one that this fault strikes. */
+  /** The node that this fault hits. */
   readonly node: SimNode
   readonly nodes: readonly SimNode[]
   readonly store: SimS3 | undefined
-  /** Hosts of clients, as they are now. */
+  /** Returns the host names of the current clients. */
   clients(): readonly string[]
   crashClient(name: string): void
-  /** Ids of nodes that lead something. */
+  /** Returns the ids of the nodes that lead at least one Raft group. */
   leaders(): readonly number[]
-  /** Unless everything is healed by then. */
+  /** Calls `run` after the delay, unless the fault phase has ended by then. */
   later(delayMs: number, run: () => void): void
 }
 
@@ -34,7 +33,7 @@ export class FaultInjector {
   readonly #targets: Omit<FaultTargets, 'node' | 'later'>
   readonly #chance: Prng
   #healed = false
-  /** What struck, for the report. */
+  /** The faults injected so far, for the report. */
   readonly struck: string[] = []
 
   constructor(targets: Omit<FaultTargets, 'node' | 'later'>, chance: Prng) {
@@ -54,7 +53,7 @@ export class FaultInjector {
     }
   }
 
-  /** Strikes now, and strikes this node even if the fault would choose a leader. */
+  /** Injects the fault now, into this node, even if the fault would normally choose a leader. */
   aim({ index, name }: Omit<PlannedFault, 'atMs'>, node: SimNode): void {
     const targets = { ...this.#targets, node, later: this.#later, leaders: () => [node.id] }
     this.#strike(name, targets, this.#chance.split(`fault ${index}`))
@@ -83,7 +82,7 @@ export class FaultInjector {
     })
   }
 
-  /** Ends everything that still goes wrong; the wall clock stays where it is. */
+  /** Ends all active faults. Clock jumps are not undone. */
   heal(): void {
     this.#healed = true
     const { simulation, nodes, store } = this.#targets
@@ -92,7 +91,7 @@ export class FaultInjector {
       node.host.onDiskStep = undefined
       node.host.faults.clear()
       node.host.files.capacityBytes = Number.MAX_SAFE_INTEGER
-      // What the last fault set off may still come to light.
+      // The effects of the last disk fault may still surface for a moment.
       simulation.after(1_000, () => node.diskFaults.clear())
     }
     simulation.network.heal()
@@ -136,7 +135,7 @@ const STRIKES: Readonly<Record<SomeFaultName, Strike>> = {
 
 export const isDamage = (name: SomeFaultName): name is DamageFaultName => Object.hasOwn(DAMAGE_STRIKES, name)
 
-/** The page cache survives the kill, and then it doesn't: at once, or in the middle of the recovery. */
+/** The page cache survives the kill, and is then lost to a power cut, either at once or during recovery. */
 function killThenCut({ node }: FaultTargets, chance: Prng): void {
   node.kill()
   if (chance.chance(0.5)) {
@@ -162,7 +161,7 @@ function diskFull({ simulation, node }: FaultTargets, chance: Prng): void {
   files.capacityBytes = files.usedBytes + chance.pick([0, 4096, 1 << 20])
   simulation.after(chance.between(200, 3_000), () => {
     files.capacityBytes = Number.MAX_SAFE_INTEGER
-    // A start that began on the full disk may still fail of it.
+    // A start that began while the disk was full may still fail because of it.
     simulation.after(1_000, () => node.diskFaults.delete(fault))
   })
 }

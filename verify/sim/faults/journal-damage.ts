@@ -1,5 +1,5 @@
-// Damage of a simulated node's journal, as a failing disk would do it: in what later frames show to have been durable; and what a
-// disk says of itself before it is taken away.
+// Corrupts a simulated node's journal as a failing disk would, in data that later frames prove to have been durable. Also reads a
+// disk's directory id before the disk is replaced.
 
 import type { SimHost } from '../../../src/env/sim/sim-host.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
@@ -7,7 +7,7 @@ import { placeToDamage, type FileBytes } from '../../../src/storage/recovery/dam
 
 const BIT = 4
 
-/** False: there is nothing to damage yet. */
+/** Returns false if there is nothing to corrupt yet. */
 export function damageSimJournal(host: SimHost, directory: string, chance: Prng): boolean {
   const files = host.files.files().filter(({ path }) => path.startsWith(`${directory}/`))
   const bytesOf = (wanted: (path: string) => boolean): FileBytes[] =>

@@ -1,12 +1,12 @@
-// Whoever stops machines knows nothing of the cluster: several nodes are told to stop at nearly the same moment.
+// Faults of an orchestrator that knows nothing about the cluster, and stops several nodes at nearly the same time.
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import { shuffled } from './cluster-faults.ts'
 import type { FaultTargets, Strike } from './injector.ts'
 
-/** Only where nodes wait until the others can do without them. */
+/** Graceful stop faults, used only if nodes delay their shutdown until the others can do without them. */
 export const STOP_FAULTS = [
-  /** Two nodes, more, or all. */
+  /** Stops two or more nodes, possibly all. */
   'stop-some',
 ] as const
 export type StopFaultName = (typeof STOP_FAULTS)[number]

@@ -1,4 +1,4 @@
-// Faults of the object store, which all nodes share, and of the way there.
+// Faults of the shared object store, and of the network path to it.
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { Simulation } from '../../../src/env/sim/simulation.ts'
@@ -7,25 +7,25 @@ import type { SimS3 } from '../../../src/objects/testing/sim-s3.ts'
 import type { FaultTargets, Strike } from './injector.ts'
 import type { PlannedFault } from '../cluster/plan.ts'
 
-/** Only where a seed has a store. */
+/** Object store faults, used only if the seed has a store. */
 export const STORE_FAULTS = [
-  /** It answers nobody. */
+  /** The store responds to no request. */
   'store-down',
-  /** Each answer takes its time. */
+  /** Every response is slow. */
   'store-slow',
-  /** It asks to be left alone, or fails, again and again. */
+  /** The store repeatedly responds with SlowDown or an internal error. */
   'store-busy',
-  /** It takes no new objects. */
+  /** The store rejects new objects. */
   'store-full',
-  /** It lets nobody in. */
+  /** The store denies access to every request. */
   'store-forbidden',
-  /** It does what it is asked, and nobody hears of it. */
+  /** The store executes requests, but the responses are lost. */
   'store-unheard',
-  /** Answers end in the middle. */
+  /** Responses are truncated. */
   'store-cut',
-  /** What it lists was there some time ago. */
+  /** Listings are stale. */
   'store-lists-late',
-  /** One node can't reach it, or does not hear it. */
+  /** One node's requests to the store, or the responses to them, are lost. */
   'store-out-of-reach',
 ] as const
 export type StoreFaultName = (typeof STORE_FAULTS)[number]
@@ -34,7 +34,7 @@ type Faults = SimS3['faults']
 
 const STORE = 's3'
 
-/** What each fault of the store itself sets. */
+/** The settings that each fault applies to the simulated store. */
 export const STORE_FAULT_SETTINGS = {
   'store-down': () => ({ isDown: true }),
   'store-slow': (chance) => ({ slowMs: chance.pick([50, 500, 3_000]) }),
@@ -87,7 +87,7 @@ function lasting(faultsOf: (chance: Prng) => Partial<Faults>): Strike {
   }
 }
 
-/** Another fault of the same kind may end it earlier. */
+/** Applies the faults for `durationMs`. An overlapping fault of the same kind may end them earlier. */
 export function sufferFor(simulation: Simulation, store: SimS3, faults: Partial<Faults>, durationMs: number): void {
   Object.assign(store.faults, faults)
   simulation.after(durationMs, () => {
@@ -97,10 +97,10 @@ export function sufferFor(simulation: Simulation, store: SimS3, faults: Partial<
   })
 }
 
-/** Their numbers begin here, so that they are the same whatever else is planned. */
+/** The first index of the store faults. It is fixed, so that they do not depend on the other planned faults. */
 const FIRST_INDEX = 1000
 
-/** In most of the seeds that have faults at all. */
+/** Plans store faults, in most of the seeds that have other faults. */
 export function planStoreFaults(chance: Prng, durationMs: number, only?: readonly StoreFaultName[]): PlannedFault[] {
   if (only === undefined && chance.chance(0.2)) return []
   const count = chance.between(1, Math.max(2, Math.floor(durationMs / 4_000)))

@@ -1,5 +1,5 @@
-// Nodes that change their build: one by itself, or all in turn, as docs/operations/production.md has an operator do it. Each build goes
-// on with what the other has written.
+// Upgrades and downgrades of one node, or of all nodes in turn as docs/operations/production.md describes. Each build must continue
+// from the data that the other has written.
 
 import type { ClusterAdmin } from '../../../src/admin/cluster-admin.ts'
 import { KNOWN_LEVELS } from '../../../src/base/format-level.ts'
@@ -10,15 +10,15 @@ import type { FaultTargets, Strike } from './injector.ts'
 import type { SimNode } from '../cluster/node.ts'
 import type { World } from '../world/world.ts'
 
-/** Only where a seed's nodes are of two builds. */
+/** Upgrade and downgrade faults, used only if the seed has two builds. */
 export const BUILD_FAULTS = [
-  /** A node is stopped or dies, and comes back as today's build. */
+  /** A node stops or crashes, and restarts with the current build. */
   'upgrade',
-  /** As the released one. */
+  /** A node stops or crashes, and restarts with the released build. */
   'downgrade',
-  /** Each node in turn, the next once the one before is up and, mostly, everything is in good order. */
+  /** Upgrades each node in turn, once the previous one is up and, in most cases, the cluster is healthy. */
   'rolling-upgrade',
-  /** The same back. */
+  /** Downgrades each node in the same way. */
   'rolling-downgrade',
 ] as const
 export type BuildFaultName = (typeof BUILD_FAULTS)[number]
@@ -31,19 +31,19 @@ export const BUILD_STRIKES: Readonly<Record<BuildFaultName, Strike>> = {
 }
 
 const LOOK_EVERY_MS = 50
-/** Whoever does not come up by then holds up nobody: that is found when everything is healed. */
+/** How long to wait for a node to come up before moving on. A node that stays down is detected after the fault phase. */
 const UP_MS_MAX = 10_000
-/** Where something else is wrong too, this never comes. */
+/** How long to wait for a healthy cluster, which other faults may prevent. */
 const GOOD_ORDER_MS_MAX = 3_000
 const DRAINED_MS_MAX = 1_000
-/** After the delay that is set. */
+/** How long the feature level may take to rise, in addition to the configured delay. */
 const RISEN_MS_MAX = 10_000
-/** Whoever was asked may have died. */
+/** How long to wait for a response, because the node may have died. */
 const ANSWER_MS_MAX = 1_000
 
 type Operated = Pick<FaultTargets, 'simulation' | 'nodes' | 'leaders' | 'later'>
 
-/** One that has the other build, if there is any. */
+/** Switches a node to `build`, preferring one that runs the other build. */
 function change({ nodes, node }: FaultTargets, chance: Prng, build: Build): void {
   const others = nodes.filter((one) => one.build !== build)
   const changed = others.length === 0 ? node : chance.pick(others)
@@ -55,7 +55,7 @@ function change({ nodes, node }: FaultTargets, chance: Prng, build: Build): void
   else changed.kill(awayMs)
 }
 
-/** After the healing: whatever a node of either build has left on its disk, it goes on with as today's. */
+/** Upgrades all remaining nodes after the fault phase. The current build must start on whatever either build left on disk. */
 export async function upgradeAll(world: World): Promise<void> {
   const { simulation, cluster } = world
   const nodes = cluster.nodes.filter(({ build }) => build !== 'today')
@@ -66,8 +66,8 @@ export async function upgradeAll(world: World): Promise<void> {
 }
 
 /**
- * Once all nodes have run today's build for a while, the cluster writes its latest formats: by itself, or since an operator has it do
- * so. Not where a node has lost its disk: it may come back as anything.
+ * Checks that the cluster reaches the latest feature level once all nodes run the current build, automatically or on an operator's
+ * command. Skipped if a node was wiped, because it might return with any build.
  */
 export async function requireLatestLevel(world: World): Promise<void> {
   const { simulation, plan } = world
@@ -92,7 +92,7 @@ export async function requireLatestLevel(world: World): Promise<void> {
   world.report({ name: 'not-upgraded', where: 'the cluster', text })
 }
 
-/** Resolves when all had their turn; never, where everything is healed before. */
+/** Resolves when every node has been changed. Never resolves if the fault phase ends first. */
 async function changeInTurn(operated: Operated, chance: Prng, build: Build): Promise<void> {
   for (const node of shuffled(operated.nodes, chance)) {
     const drains = chance.chance(0.5)
@@ -111,7 +111,7 @@ async function changeInTurn(operated: Operated, chance: Prng, build: Build): Pro
   }
 }
 
-/** To the first node that is up. What it refuses is left so: a node that is drained for longer harms nobody. */
+/** Sends an admin command to the first node that is up. A rejection is ignored, because a node that stays drained does no harm. */
 async function tell(operated: Operated, order: (admin: ClusterAdmin) => Promise<unknown>): Promise<void> {
   const admin = operated.nodes.find(({ isUp }) => isUp)?.admin
   if (admin === undefined) return
@@ -129,7 +129,7 @@ async function reached({ simulation, later }: Operated, holds: () => boolean, wi
   }
 }
 
-/** What `chronik cluster wait` waits for. */
+/** The condition that `chronik cluster wait` waits for. */
 function isInGoodOrder(nodes: readonly SimNode[]): boolean {
   const admin = nodes.find(({ isUp }) => isUp)?.admin
   if (admin === undefined) return false

@@ -1,10 +1,10 @@
-// Nodes that leave only when the others can do without them (`chronik.stop.wait.ms`): none of them may leave a minority behind.
+// Checks controlled shutdown (`chronik.stop.wait.ms`): no stopping node may leave the others without a majority.
 
 import type { Problem } from '../world/problems.ts'
 
 export interface ShutdownWatchOptions {
   readonly nodes: number
-  /** For how long a node that is told to stop may go on; 0: it goes at once. */
+  /** How long a stopping node may wait. With 0 it stops at once. */
   readonly waitMs: number
   readonly nowMs: () => number
   readonly report: (problem: Problem) => void
@@ -13,9 +13,9 @@ export interface ShutdownWatchOptions {
 export class ShutdownWatch {
   readonly waitMs: number
   readonly #options: ShutdownWatchOptions
-  /** When each was told, by the ids of nodes that have not been started anew since. */
+  /** The time of the stop request, for each node that has not restarted since. */
   readonly #told = new Map<number, number>()
-  /** Those that found that they may go. */
+  /** The nodes that have decided that they may stop. */
   readonly #gone = new Set<number>()
 
   constructor(options: ShutdownWatchOptions) {
@@ -27,11 +27,11 @@ export class ShutdownWatch {
     if (!this.#told.has(id)) this.#told.set(id, this.#options.nowMs())
   }
 
-  /** It goes; `up` are the others that it sees. */
+  /** Called when the node decides to stop. `up` lists the other nodes that it sees as up. */
   goes(id: number, up: readonly number[]): void {
     const { nodes, waitMs, nowMs, report } = this.#options
     const toldMs = this.#told.get(id)
-    // It need not wait any longer. Sums of virtual times are rounded.
+    // After its maximum wait the node may stop regardless. One millisecond allows for the rounding of simulated time.
     if (toldMs === undefined || nowMs() - toldMs >= waitMs - 1) return
     const staying = up.filter((other) => !this.#gone.has(other))
     this.#gone.add(id)
@@ -42,7 +42,7 @@ export class ShutdownWatch {
     report({ name: 'left-too-early', where: `node-${id}`, text })
   }
 
-  /** Its process is gone. */
+  /** Called when the node's process has exited. */
   ended(id: number): void {
     this.#told.delete(id)
     this.#gone.delete(id)

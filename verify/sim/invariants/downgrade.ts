@@ -1,12 +1,12 @@
-// Whether a node may still go back to the released build: as long as the cluster writes no formats of a later level than it knows.
+// Tracks whether nodes can still be rolled back to the released build, which holds until the feature level exceeds what it supports.
 
 import type { Simulation } from '../../../src/env/sim/simulation.ts'
 import type { SimNode } from '../cluster/node.ts'
 import type { Problem } from '../world/problems.ts'
 
-/** How the released build refuses a directory, and ends at metadata, of a later level. */
+/** Matches the errors with which the released build rejects a directory or metadata of a later feature level. */
 const REFUSAL = /needs a newer Chronik|written by a later version of Chronik|has formats of level|is at feature level/
-/** So long the others may take to notice that another build runs on a node now. */
+/** How long the other nodes may take to notice that a node runs a different build. */
 const NOTICED_MS_MAX = 3_000
 
 export class DowngradeWatch {
@@ -14,7 +14,7 @@ export class DowngradeWatch {
   readonly #nodes: () => readonly SimNode[]
   /** The highest feature level that the released build supports. */
   readonly #level: number
-  /** Since when it is known that there is none. */
+  /** The time at which a rollback became known to be impossible. */
   #closedMs: number | undefined
   #refused: Problem | undefined
 
@@ -25,8 +25,8 @@ export class DowngradeWatch {
   }
 
   /**
-   * Whether it is open, as an operator learns it from whoever is up; where nobody knows it, the released build says so itself. Asked
-   * again and again, so that it notes when that changes.
+   * Whether a rollback is still possible, judging by the nodes that are up. If none of them knows better, the released build's own
+   * refusal reveals it. This is polled, so that it notes the time of the change.
    */
   isOpen(): boolean {
     if (this.#closedMs === undefined && this.#nodes().some((node) => node.level > this.#level)) {
@@ -36,8 +36,9 @@ export class DowngradeWatch {
   }
 
   /**
-   * A node of the released build, which began at that time, did not start, or ended: true where it was right, and goes on as today's
-   * build. Where it had long been there when the level rose, the others should have known.
+   * Called when a released node that began at `begunMs` fails to start or exits. Returns true if that is a legitimate refusal of a
+   * later level, after which the node continues with the current build. It is not legitimate if the node had been running long before
+   * the level rose, because the others should have known.
    */
   isRefused(problem: Problem, begunMs: number): boolean {
     if (!REFUSAL.test(problem.text)) return false
@@ -46,7 +47,7 @@ export class DowngradeWatch {
     return this.#closedMs === undefined || this.#closedMs - begunMs < NOTICED_MS_MAX
   }
 
-  /** Once all nodes are up: what was refused must have been of a later level, which is never taken back. */
+  /** Once all nodes are up, checks that any refusal was justified: the feature level, which never falls, must exceed the release's. */
   check(report: (problem: Problem) => void): void {
     const refused = this.#refused
     if (refused !== undefined && this.#nodes().every((node) => node.level <= this.#level)) {

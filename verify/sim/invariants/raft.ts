@@ -1,5 +1,5 @@
-// What must hold inside, over all replicas of all nodes at every moment: seen from each step that any replica takes, in the one
-// order of the simulation. What was true of a dead process still counts, so that this sees across restarts.
+// The Raft invariants, checked across all replicas at every step that any of them takes, in the simulation's total order. Facts about
+// dead processes are kept, so the checks span restarts.
 
 import type { LogId } from '../../../src/base/brand.ts'
 import type { EpochStart } from '../../../src/base/epoch-table.ts'
@@ -12,7 +12,7 @@ import type { Problem, ProblemName } from '../world/problems.ts'
 
 export type Message = GroupMessage['message']
 
-/** Further invariants, which see what these see. */
+/** Additional invariants that observe the same replica steps and messages. */
 export interface ReplicaWatch {
   stepped(node: number, group: ObservedGroup): void
   sent?(node: number, group: ObservedGroup, to: number, message: Message): void
@@ -27,16 +27,16 @@ interface Seen {
   commit: Position
 }
 
-/** What is on disk of one replica, as its node was told. */
+/** A replica's durable term and vote, as storage reported them to its node. */
 interface Promised {
   term: number
   votedFor: number | undefined
 }
 
 interface GroupFacts {
-  /** Who led which epoch: a node in one of its processes. */
+  /** The leader of each epoch, as a node and its process incarnation. */
   readonly leaders: Map<number, { readonly node: number; readonly incarnation: number }>
-  /** The greatest that any replica ever had. */
+  /** The highest log start offset that any replica ever had. */
   logStart: number
   /** The highest position that any replica ever knew to be committed, and the epochs below it. */
   committed: Position
@@ -58,7 +58,7 @@ export class Invariants {
     this.#report = report
   }
 
-  /** For one process of one node. */
+  /** Returns the observer for one process incarnation of a node. */
   observer(node: number, incarnation: number): GroupObserver {
     return {
       stepped: (group) => {
@@ -89,17 +89,17 @@ export class Invariants {
     return this.#groups.get(group)?.committed ?? NOTHING
   }
 
-  /** Offsets below it are committed. */
+  /** Returns the group's highest known commit offset. Offsets below it are committed. */
   committedOf(group: LogId): number {
     return this.#groups.get(group)?.committed.offset ?? 0
   }
 
-  /** Of the record that was committed there. */
+  /** Returns the leader epoch of the record that was committed at this offset. */
   epochAt(group: LogId, offset: number): number | undefined {
     return this.#groups.get(group)?.epochs.findLast(({ start }) => start <= offset)?.epoch
   }
 
-  /** Nodes that lead something, in the processes that run. */
+  /** Returns the nodes whose running process leads at least one group. */
   leaders(alive: (node: number, incarnation: number) => boolean): number[] {
     const found = new Set<number>()
     for (const { seen } of this.#groups.values()) {
@@ -110,7 +110,7 @@ export class Invariants {
     return [...found].toSorted((a, b) => a - b)
   }
 
-  /** The replicas of each group in the processes that run, by `alive`. */
+  /** Yields each group with its replicas in the processes for which `alive` is true. */
   *replicas(
     alive: (node: number, incarnation: number) => boolean,
   ): Iterable<{
@@ -157,7 +157,7 @@ export class Invariants {
     }
   }
 
-  /** No double vote, not even across a restart: what was durable once stays. */
+  /** Checks that a durable term or vote is never lost or changed, even across a restart. */
   #checkPromises(facts: GroupFacts, node: number, group: ObservedGroup, isOpening: boolean): void {
     const { term, votedFor } = group.stored.durableHardState
     const before = facts.promised.get(node)
@@ -166,7 +166,7 @@ export class Invariants {
       return
     }
     if (before.term === term && before.votedFor === votedFor) return
-    // A replica that knows that it may have forgotten promises nothing (law R5).
+    // A suspect replica knows that it may have lost state, and so promises nothing (law R5).
     if (!group.raft.suspect) {
       if (term < before.term) {
         const text = `its durable term went from ${before.term} back to ${term}`
@@ -176,7 +176,7 @@ export class Invariants {
         before.votedFor !== undefined &&
         // A replica that is created from a tombstone has spent its vote on itself.
         !(isOpening && votedFor === node) &&
-        // Whom it was healed by leads that epoch already: no vote can make another leader of it.
+        // A healed replica may record a vote for the epoch's existing leader, which cannot elect a second one.
         facts.leaders.get(term)?.node !== votedFor
       ) {
         const now = votedFor === undefined ? 'nobody' : `node ${votedFor}`
@@ -188,7 +188,7 @@ export class Invariants {
     before.votedFor = votedFor
   }
 
-  /** Law R2: what a message promises is durable when it leaves. */
+  /** Checks law R2: whatever a message promises is durable before it is sent. */
   #checkPromise(node: number, group: ObservedGroup, to: number, message: Message): void {
     const { durable, durableHardState } = group.stored
     const { term, votedFor } = durableHardState
@@ -205,7 +205,7 @@ export class Invariants {
     }
   }
 
-  /** One leader for an epoch, in one process; it holds everything that was ever committed. */
+  /** Checks that an epoch has one leader in one process, and that this leader holds every committed entry. */
   #checkLeader(facts: GroupFacts, node: number, incarnation: number, group: ObservedGroup): void {
     const { term } = group.raft
     const before = facts.leaders.get(term)
@@ -214,7 +214,7 @@ export class Invariants {
       this.#fail('two-leaders', node, group, `leads epoch ${term}, as ${other} did`)
     }
     facts.leaders.set(term, { node, incarnation })
-    // Votes that come late may still make a leader of an epoch that a later one has passed: it can commit nothing.
+    // Late votes may still elect a leader of a superseded epoch. That is harmless, because it can commit nothing.
     if (facts.committed.epoch >= term) return
     const missing = this.#missing(facts, group)
     if (missing !== undefined) {
@@ -223,7 +223,7 @@ export class Invariants {
     }
   }
 
-  /** What of the committed log the replica doesn't hold. */
+  /** Describes the part of the committed log that the replica lacks, or returns undefined. */
   #missing({ committed, epochs }: GroupFacts, group: ObservedGroup): string | undefined {
     if (committed.epoch < 0) return undefined
     const { stored } = group
@@ -231,7 +231,7 @@ export class Invariants {
     return differing(stored.epochs.entries, epochs, committed)
   }
 
-  /** Log matching, where it counts: below the commit all replicas have the same epochs from the same offsets on. */
+  /** Checks log matching below the commit position: all replicas have the same epochs, starting at the same offsets. */
   #checkCommit(facts: GroupFacts, node: number, group: ObservedGroup): void {
     const { commit } = group.raft
     const { stored } = group
@@ -267,7 +267,7 @@ export class Invariants {
   }
 }
 
-/** A log that lacked removed tombstones, or is a suspect's, begins anew (laws R5 and R10). */
+/** Whether the log may be reset, because the replica is a suspect or missed tombstones that were since removed (laws R5 and R10). */
 function beginsAnew(facts: GroupFacts, suspect: boolean, { commit }: Seen): boolean {
   const removed = [...facts.seen.values()].map((one) => one.group.stored.tombstonesRemovedBelow)
   return suspect || commit.offset < Math.max(...removed)
@@ -277,7 +277,7 @@ export function at({ epoch, offset }: Position): string {
   return `(${epoch}, ${offset})`
 }
 
-/** The first committed epoch start, from the replica's first on and up to `below`, that the replica has otherwise or not at all. */
+/** Describes the first committed epoch start, from the replica's first epoch up to `below`, that the replica lacks or has elsewhere. */
 function differing(mine: readonly EpochStart[], committed: readonly EpochStart[], below: Position): string | undefined {
   const first = mine[0]?.epoch ?? Infinity
   for (const { epoch, start } of committed) {

@@ -1,5 +1,5 @@
-// What must hold between the metadata, the bucket and the disks at every moment: what a manifest in force lists is there, no replica lets
-// go of more than that, and in the end nothing is left that nothing leads to.
+// The invariants between the metadata, the bucket and the disks: every object in an active manifest exists, no replica deletes more
+// than the manifest covers, and no orphaned object remains in the end.
 
 import { asLogId, type LogId } from '../../../src/base/brand.ts'
 import type { TierState } from '../../../src/base/tier-state.ts'
@@ -18,7 +18,7 @@ import type { Problem } from '../world/problems.ts'
 interface InForce {
   readonly state: TierState
   readonly segments: readonly TieredSegment[]
-  /** What the manifest leads to. */
+  /** The objects that the manifest references. */
   readonly objects: ReadonlySet<string>
 }
 
@@ -30,7 +30,7 @@ export class TierWatch {
   readonly #store: SimS3
   readonly #invariants: Invariants
   readonly #report: (problem: Problem) => void
-  /** The newest that any node has applied. */
+  /** The newest metadata image that any node has applied. */
   #image: MetadataImage | undefined
   readonly #inForce = new Map<LogId, InForce>()
   readonly #everTieredTopics = new Set<string>()
@@ -49,7 +49,7 @@ export class TierWatch {
     }
   }
 
-  /** How many segments the manifests in force list. */
+  /** The total number of segments in the active manifests. */
   get segments(): number {
     return [...this.#inForce.values()].reduce((sum, { segments }) => sum + segments.length, 0)
   }
@@ -101,7 +101,7 @@ export class TierWatch {
     return { state, segments, objects: new Set([...lists, ...named]) }
   }
 
-  /** One after the other, each with the batches that were committed at its offsets. */
+  /** Checks that the segments are contiguous, and that each holds the batches that were committed at its offsets. */
   #checkSegments(log: LogId, { state, segments }: InForce): void {
     const known = new Set(this.#inForce.get(log)?.segments.map(({ records }) => records))
     let next: number | undefined
@@ -151,7 +151,7 @@ export class TierWatch {
     this.#fails(log, inForce.state, `${name} is deleted, although the manifest leads to it`)
   }
 
-  /** To be called now and then. */
+  /** Checks that no replica has deleted local data that the bucket lacks. Call it periodically. */
   check(alive: Alive): void {
     const image = this.#image
     if (image === undefined) return
@@ -160,7 +160,7 @@ export class TierWatch {
       const logStart = Math.max(seenStart, ...replicas.map(({ group }) => group.stored.logStart))
       for (const { node, group } of replicas) {
         const { localStart } = group.stored
-        // Replicas of the released build have none, and let go of nothing.
+        // Replicas of a released build without tiered storage have no local start, and never delete tiered data.
         if (!(localStart > logStart) || !this.#exists(id)) continue
         const state = image.tiers.get(id)
         if (state !== undefined && state.start <= logStart && localStart <= state.end.offset) continue
@@ -175,7 +175,7 @@ export class TierWatch {
     return this.#image?.topicsById.has(tieredPartitionOf(log).topicId) === true
   }
 
-  /** Objects that nothing leads to, or not for long; an empty bucket has none. */
+  /** Yields the objects that no active manifest references, and the tier states of partitions that no longer exist. */
   *orphans(): Iterable<string> {
     const image = this.#image
     if (image === undefined) return
@@ -186,7 +186,7 @@ export class TierWatch {
       const name = key.slice(image.clusterId.length + 1)
       if (name.startsWith(LEASE_FOLDER) || name.startsWith(PROBE_FOLDER)) continue
       const [, topicId = '', partition = ''] = name.split('/')
-      // What was uploaded before there is a manifest can't be told from what one may still lead to.
+      // Before a partition has a manifest, an orphan can't be distinguished from an upload that the first manifest will reference.
       const isEarly = image.topicsById.has(topicId) && !image.tiers.has(asLogId(`${topicId}-${partition}`))
       // A first upload that was complete but never committed looks like a lost topic's last copy (`RemoveOptions.sparesTopics`).
       const isSpared = this.#interruptedTopics.has(topicId) && !this.#everTieredTopics.has(topicId)

@@ -1,5 +1,5 @@
-// No node is sent a frame that its build does not know. The receiver only ends the session, and the cluster limps on by reconnecting, so
-// clients would not show it. Every build logs why a session ended.
+// Checks that no node receives a frame that its build does not know. Clients would not reveal this, because the receiver only closes
+// the session and the nodes reconnect. The check uses the reason that every build logs when a session ends.
 
 import type { Env, Logger } from '../../../src/env/env.ts'
 

@@ -4,12 +4,12 @@ import { execFileSync } from 'node:child_process'
 import { Pool } from './pool.ts'
 import { commandFor, type Coverage, type Summary, type Task } from './summary.ts'
 
-/** Every so many seeds, one is run twice, and the two traces must be equal. */
+/** One seed in this many is run twice, and the two traces must be equal. */
 const TWICE_EVERY = 25
-/** A run of so many seeds fails if a coverage counter stays at zero. */
+/** A run of at least this many seeds fails if a coverage counter stays at zero. */
 const COVERING_SEEDS = 200
 
-/** Begins no seed after `minutes`. Resolves to whether the run has passed. */
+/** Runs the seeds, starting none after `minutes`. Resolves to whether the run passed. */
 export async function runBatch(
   tasks: readonly Task[],
   { jobs, minutes }: { jobs: number; minutes: number },
@@ -46,7 +46,7 @@ export async function runBatch(
   )
   reportCoverage(coverage)
   const unreached = Object.keys(coverage).filter((name) => coverage[name] === 0)
-  // Only a profile as it is defined is meant to reach every counter.
+  // Only an unmodified profile is expected to reach every counter.
   const isProfile = last?.nodes === undefined && last?.features === undefined
   const isVacuous = ran >= COVERING_SEEDS && isProfile && unreached.length > 0
   if (isVacuous) say(`never reached in ${ran} seeds: ${unreached.join(', ')}`)

@@ -33,7 +33,7 @@ async function find(pool: Pool, { bug, task, finding }: Hunt, seedsMax: number):
   for (let seeds = 1; seeds <= seedsMax; seeds++) {
     const { problems } = await pool.run({ ...task, seed: task.seed + seeds - 1, bug: bug.name })
     const names = problems
-      // A crash of the simulator is no finding of an invariant.
+      // A crash of the simulator itself does not count as detecting the bug.
       .filter(({ name, where, text }) => name !== 'broken' && (finding?.test(`${name}: ${where}: ${text}`) ?? true))
       .map(({ name }) => name)
     if (names.length > 0) return `seeds ${seeds}: ${[...new Set(names)].join(', ')}`

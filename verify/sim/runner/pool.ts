@@ -1,4 +1,4 @@
-// Runs seeds in several processes. A seed that hangs or brings its process down is a failure of that seed alone.
+// Runs seeds in several processes. A seed that hangs or crashes its process fails alone, without affecting the others.
 
 import { fork, type ChildProcess, type StdioOptions } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
@@ -8,9 +8,9 @@ import type { Summary, Task } from './summary.ts'
 const WORKER = fileURLToPath(new URL('worker.ts', import.meta.url))
 const STDIO: StdioOptions = ['ignore', 'inherit', 'inherit', 'ipc']
 /**
- * A seed's world is garbage soon after it is made: few collections of much find less alive than many of little, and the bytes of its
- * disks are to begin none of their own. Each process has a core of its own, so that a collection on several threads costs more and
- * ends no sooner.
+ * V8 flags for the workers. A seed's objects die young, so a large young generation makes collections rarer and cheaper, and the
+ * memory of simulated disks should not trigger any. Each process has only one core, so parallel collection would cost more without
+ * finishing sooner.
  */
 const EXEC_ARGV = [
   ...process.execArgv,

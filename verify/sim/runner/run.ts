@@ -31,7 +31,7 @@ export async function runSeed(options: SeedOptions): Promise<SeedResult> {
     if (counters.includes('installs')) world.instrument(countInstalls(world))
     const runs = features.map((feature) => feature.create(world))
     if (bug?.plant !== undefined) world.instrument(bug.plant(bugChance))
-    // A planted bug that names a missing method has thrown by now, and counts as no finding.
+    // A planted bug that names a missing method has thrown before this point, so it is not mistaken for a finding.
     await play(world, runs).catch((error: unknown) => {
       world.report({ name: 'node-failed', where: 'the simulation', text: textOf(error) })
     })

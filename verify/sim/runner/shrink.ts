@@ -1,4 +1,4 @@
-// Leaves out, one by one, the faults without which a seed still fails in the same way.
+// Shrinks a failing seed by removing, one by one, the faults that its failure does not need.
 
 import { runSeed } from './run.ts'
 import { commandFor, type SeedOptions } from './summary.ts'

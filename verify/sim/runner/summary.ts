@@ -13,11 +13,11 @@ export type Coverage = Readonly<Record<string, number>>
 export interface Task {
   readonly seed: number
   readonly mode: ProfileName
-  /** Instead of the profile's features. */
+  /** Overrides the profile's features. */
   readonly features?: readonly string[] | undefined
-  /** Instead of the number that the seed draws. */
+  /** Overrides the cluster size that the seed draws. */
   readonly nodes?: number | undefined
-  /** Instead of what the seed draws. A planted bug decides this itself. */
+  /** Overrides the builds that the seed draws. A planted bug chooses its own. */
   readonly builds?: BuildCount | undefined
   readonly bug?: string | undefined
 }
@@ -41,7 +41,7 @@ export interface Summary {
 }
 
 export interface SeedResult extends Summary {
-  /** What `--without` can leave out. */
+  /** The planned faults, which `--without` can omit. */
   readonly planned: readonly Planned[]
   /** What happened, line by line. */
   readonly story: readonly string[]

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { startWatchdog } from './watchdog.ts'
 
-test('time in which the process stood still does not count', async () => {
+test('time during which the process was suspended does not count', async () => {
   let gaveUp = false
   const end = new Promise<void>((resolve) => {
     startWatchdog(600, () => {
@@ -17,7 +17,7 @@ test('time in which the process stood still does not count', async () => {
   await end
 })
 
-test('called off, it does not give up', async () => {
+test('a cancelled watchdog does not fire', async () => {
   const stop = startWatchdog(60, () => assert.fail('it gave up'))
   stop()
   await sleep(120)

@@ -1,12 +1,11 @@
-// Gives up after a time in which this process ran. Time in which the whole machine stood still, or the process was stopped, is not
-// the fault of what is waited for.
+// A timeout that counts only the time in which this process ran, so that a suspended process or machine does not trigger it.
 
 const TICKS = 60
 
-/** Calls `then` after about `ms`; returns what calls it off. */
+/** Calls `then` after about `ms`. Returns a function that cancels the watchdog. */
 export function startWatchdog(ms: number, then: () => void): () => void {
   let left = TICKS
-  // However long the process stood still, only one tick is made up for.
+  // However long the process was suspended, only one overdue tick fires.
   const timer = setInterval(() => {
     left -= 1
     if (left > 0) return

@@ -5,12 +5,11 @@ import { BUGS } from '../profiles.ts'
 import { runSeed } from './run.ts'
 import { summarize, type Task } from './summary.ts'
 
-// Stacks take time, and nobody reads those of errors that the product expects; one that is a finding comes again, with its stack, when
-// the seed is run by itself.
+// Capturing stacks is slow, and most errors are expected ones. Running a failed seed alone reproduces its error with the stack.
 Error.stackTraceLimit = 0
 
-// Nearly all of the product runs here, and little of it often: V8 would spend a fifth of the time on its second optimizing compiler in
-// the first seeds, for functions that gain less than that. Other versions of it may not know the flag.
+// Nearly all of the product runs here, but little of it is hot. V8 would spend a fifth of the first seeds' time in TurboFan, and gain
+// less than that. Other V8 versions may not know the flag.
 if (process.versions.v8.startsWith('13.')) setFlagsFromString('--invocation-count-for-turbofan=15000')
 
 process.on('message', (task: Task) => {

@@ -9,15 +9,15 @@ import type { Needs } from './feature.ts'
 export interface Bug {
   readonly name: string
   readonly what: string
-  /** Plants it between the main cluster's nodes and their ports. */
+  /** Plants the bug by wrapping the environment of each node of the main cluster. */
   readonly wrap?: (chance: Prng, simulation: Simulation) => EnvWrap
-  /** Plants it in the product's classes, for all nodes. Returns what removes it. */
+  /** Plants the bug in the product's classes, for all nodes. Returns a function that removes it. */
   readonly plant?: (chance: Prng) => () => void
-  /** The cluster size that shows it, if not every size does. */
+  /** The cluster size that the bug needs, if it does not show at every size. */
   readonly nodes?: number
-  /** The released build that must run beside today's. Only today's build has the bug. */
+  /** The released build that must run alongside the current one. Only the current build has the bug. */
   readonly builds?: ReleasedVersion
   readonly needs?: Needs
-  /** The profile `short` ends too early to show it. */
+  /** Set if the `short` profile ends too early to show the bug. */
   readonly mode?: 'full'
 }

@@ -10,10 +10,10 @@ import type { OperatorConditions } from '../features/operators/plan.ts'
 import type { Bug } from './bug.ts'
 import type { World } from './world.ts'
 
-/** What a profile, a feature or a planted bug fixes, instead of leaving it to the seed. */
+/** The choices that a profile, a feature or a planted bug fixes, instead of leaving them to the seed. */
 export type Needs = Conditions & LinkConditions & MembershipConditions & OperatorConditions
 
-/** What the plans of a seed are drawn from. */
+/** The inputs from which a seed's plans are drawn. */
 export interface SeedSpec {
   readonly seed: number
   readonly nodes: number | undefined
@@ -28,14 +28,14 @@ export interface Feature {
   readonly counters?: readonly string[]
   /** The moments that its clients reach (`World.reach`), at which faults can be aimed. A repeated one is drawn more often. */
   readonly moments?: readonly string[]
-  /** The released builds that it can run beside: all, or those that the aimed plan draws. By default none. */
+  /** The released builds that the feature can run alongside: all, or those that the aimed plan draws. By default none. */
   readonly releases?: 'all' | 'recent'
-  /** It also runs without the main cluster, on clusters of its own. */
+  /** Set if the feature can also run without the main cluster, on its own clusters. */
   readonly isStandalone?: true
   readonly needs?: Needs
   /** Broker configs of the main cluster. */
   configs?(spec: SeedSpec): Readonly<Record<string, string>>
-  /** The cluster for which the profile's plan is drawn, if `plan` then decides its nodes and builds. */
+  /** Overrides the cluster for which the profile's plan is drawn, for a feature whose `plan` then sets the nodes and builds. */
   wants?(spec: SeedSpec): Wanted
   /** Changes the main cluster's plan, for example to add faults. `chance` has drawn the plan so far. */
   plan?(plan: Plan, chance: Prng, spec: SeedSpec): Plan
@@ -52,19 +52,19 @@ export interface FeatureRun {
   readonly topics?: readonly FeatureTopic[]
   /** Groups with offsets in those topics. */
   readonly groups?: readonly FeatureGroup[]
-  /** Its checker needs a complete history, so a finding does not end the seed. */
+  /** Set if the feature's checker needs a complete history, so that a finding does not end the seed. */
   readonly runsToEnd?: true
   /** Runs once the topics exist. */
   setUp?(): Promise<unknown>
   /** Starts the clients. The cluster may still run a released build. */
   start?(): void
-  /** Starts its own faults. The timeline lasts at least until a returned promise resolves. */
+  /** Starts the feature's own faults. The fault phase lasts at least until a returned promise resolves. */
   disturb?(): Promise<unknown> | void
-  /** The main cluster's faults have ended; ends its own. */
+  /** Ends the feature's own faults, after those of the main cluster have ended. */
   heal?(): Promise<unknown>
-  /** Requires that its clients make progress again. */
+  /** Checks that the feature's clients make progress again. */
   recover?(): Promise<unknown>
-  /** The phase is `ending`: waits for its clients, and checks what they saw. */
+  /** Waits for the feature's clients and checks what they saw. The phase is `ending` by then. */
   check?(): Promise<unknown>
   /** Checks what must hold after every feature has finished. */
   audit?(): Promise<unknown>

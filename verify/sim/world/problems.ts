@@ -1,8 +1,8 @@
-// What a seed may find wrong besides the anomalies of its history.
+// The problems that a seed can report, in addition to the anomalies of its history.
 
 import type { AnomalyName } from '../../../src/chaos/history/anomaly.ts'
 
-/** What each of them means; `docs/internals/simulation.md` shows this table. */
+/** The meaning of each problem name. `docs/internals/simulation.md` shows this table. */
 export const problemMeanings = {
   'two-leaders': 'One epoch had two leaders.',
   'double-vote': 'A replica voted twice in one term.',
@@ -96,7 +96,7 @@ export interface Problem {
 
 export function textOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
-  // The last lines are the event loop's and differ from one time to the next.
+  // Drop the event loop's frames, which differ from run to run.
   const stack = (error.stack ?? '').split('\n').filter((line) => !line.includes('node:internal'))
   return stack.length === 0 ? String(error) : stack.join('\n')
 }

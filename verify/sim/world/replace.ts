@@ -1,10 +1,10 @@
-// Changes what one of the product's classes does, for all nodes alike: how errors are planted in it.
+// Patches methods of the product's classes for all nodes, which is how bugs are planted.
 
 type Method<T, K extends keyof T> = Extract<T[K], (...args: never[]) => unknown>
 type Args<T, K extends keyof T> = Parameters<Method<T, K>>
 type Result<T, K extends keyof T> = ReturnType<Method<T, K>>
 
-/** Does something else than a method does; what it returns puts the method back. */
+/** Replaces a method with `body`, which may call the original. Returns a function that restores it. */
 export function replace<T extends object, K extends keyof T & string>(
   prototype: T,
   name: K,
@@ -20,7 +20,7 @@ export function replace<T extends object, K extends keyof T & string>(
   return () => Object.defineProperty(prototype, name, before)
 }
 
-/** The same for what is read without a call. */
+/** Like `replace`, for a getter. */
 export function replaceGetter<T extends object, K extends keyof T & string>(
   prototype: T,
   name: K,

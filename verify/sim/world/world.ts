@@ -10,7 +10,7 @@ import { Invariants } from '../invariants/raft.ts'
 import type { FeatureGroup, FeatureTopic, SeedSpec } from './feature.ts'
 import { type Problem, textOf } from './problems.ts'
 
-/** For each stage that must end by itself. */
+/** The default time limit of a stage (`World.stage`), in simulated milliseconds. */
 export const STAGE_MS_MAX = 20_000
 const PROBLEMS_PER_NAME_MAX = 50
 const POLL_MS = 20
@@ -34,31 +34,31 @@ export interface WorldOptions {
 export class World {
   readonly simulation: Simulation
   readonly spec: SeedSpec
-  /** Of the main cluster. It has no nodes if every feature brings its own clusters. */
+  /** The main cluster's plan. It has no nodes if every feature brings its own clusters. */
   readonly plan: Plan
   readonly cluster: MainCluster
   readonly invariants: Invariants
   readonly problems: Problem[] = []
-  /** What happened, in order, for whoever studies one seed. */
+  /** A chronological log of the run, for debugging a seed. */
   readonly story: string[] = []
   readonly coverage: Record<string, number> = {}
   readonly planned: Planned[] = []
   /** The topics and groups that the features have declared. */
   readonly topics: FeatureTopic[] = []
   readonly groups: FeatureGroup[] = []
-  /** Topics that the final read of the replication feature leaves to their owners. */
+  /** Topics that other features check themselves, so the replication feature's final read skips them. */
   readonly claimedTopics = new Set<string>()
-  /** By host name: the clients that faults may strike, and how to crash each. */
+  /** The clients that faults may hit, by host name, each with a function that crashes it. */
   readonly exposed = new Map<string, () => void>()
   /** `healed`: there are no more faults, and clients behave. `ending`: producers stop. */
   phase: 'setup' | 'working' | 'healed' | 'ending' = 'setup'
   operations = 0
   acknowledged = 0
-  /** Node starts, in all clusters. */
+  /** The number of node starts, in all clusters. */
   starts = 0
   /** The faults that features have injected themselves. */
   featureFaults = 0
-  /** Requests that the courier has yet to deliver. */
+  /** The number of delayed requests that `courier` has yet to deliver. */
   heldBack = 0
   /** The schema id with which `builderOf` begins each value, once the registry feature has one. */
   schemaId: number | undefined
@@ -96,7 +96,7 @@ export class World {
     return (this.#store ??= new SimS3(this.simulation))
   }
 
-  /** Delivers the requests that were held back; no fault strikes it. */
+  /** The client that delivers delayed requests. Faults never hit it. */
   get courier(): Client {
     return (this.#courier ??= new Client(this, 'courier'))
   }
@@ -108,7 +108,7 @@ export class World {
     return kept
   }
 
-  /** Takes the results of `replace`, so that the product's classes are restored when the seed ends. */
+  /** Registers the undo functions from `replace`, so that the product's classes are restored when the seed ends. */
   instrument(...undo: readonly (() => void)[]): void {
     this.#undo.push(...undo)
   }
@@ -126,7 +126,7 @@ export class World {
     this.story.push(`${this.nowMs.toFixed(1)} ms: ${text}`)
   }
 
-  /** The same finding is kept once, however often it occurs. */
+  /** Records a problem. An identical one is recorded only once. */
   report(problem: Problem): void {
     const alike = this.problems.filter(({ name }) => name === problem.name)
     if (alike.length >= PROBLEMS_PER_NAME_MAX) return
@@ -182,7 +182,7 @@ export class World {
     for (const fault of this.plan.aimed) this.simulation.after(fault.atMs, () => this.#armed.push(fault))
   }
 
-  /** A client has reached `moment` with this node, so a fault that waits for it strikes. */
+  /** Signals that a client has reached `moment` with this node, which triggers an aimed fault that waits for it. */
   reach(moment: string, nodeId: number): void {
     const fault = this.#armed.find((armed) => armed.moment === moment)
     const node = this.cluster.machines[nodeId - 1]
@@ -200,8 +200,8 @@ export class World {
   }
 
   /**
-   * Lets time pass until `work` is done. False: something was found, or the work took too long. That is reported as `late`, for which a
-   * text stands for a `stuck` finding in that place.
+   * Advances simulated time until `work` is done. Returns false if a problem was found or the work timed out. A timeout is reported
+   * through `late`, which is either a function that returns the problem, or the location of a `stuck` problem.
    */
   async stage(work: Promise<unknown>, late: string | (() => Problem), withinMs = STAGE_MS_MAX): Promise<boolean> {
     let isOver = false

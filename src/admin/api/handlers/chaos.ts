@@ -1,4 +1,4 @@
-// Reports of chaos runs, as they lie on the disk.
+// Serves the chaos test reports that are stored on disk.
 
 import { ApiError } from '../../errors.ts'
 import type { Handlers, Here } from '../here.ts'

@@ -1,4 +1,4 @@
-// The state of the cluster, and where leaderships are: from the node's own view.
+// Handlers for cluster status and partition leadership, served from this node's own view.
 
 import { AclOperation, AclResource, CLUSTER_NAME } from '../../../security/rights.ts'
 import { ApiError } from '../../errors.ts'
@@ -45,7 +45,7 @@ export const clusterHandlers: Handlers<typeof clusterOperations> = {
 
   losses: async (_, { losses }, may) => {
     const all = known(await losses.losses())
-    // Who may accept a loss must see all of it, as ElectLeaders names every partition.
+    // A caller that may accept data loss must see every affected partition, just as ElectLeaders names them all.
     if (may(AclOperation.alter, AclResource.cluster, CLUSTER_NAME)) return all
     return { ...all, partitions: all.partitions.filter(({ topic }) => mayDescribeTopic(may, topic)) }
   },

@@ -1,4 +1,4 @@
-// Configs as DescribeConfigs tells them, and changes to them.
+// Handlers that describe and alter configs.
 
 import { alterConfig, type ConfigResource } from '../../../client/admin/configs.ts'
 import { throwIfError } from '../../../client/client-error.ts'
@@ -65,7 +65,7 @@ async function ofGroup({ kafka }: Here, name: string): Promise<Configs> {
   return describe(await kafka.cluster.anyConnection(), { type: 'group', name })
 }
 
-/** Only the node itself knows what it was started with. */
+/** Queries the node itself, because only that node knows its static configs. */
 async function ofNode(here: Here, node = here.admin.view().nodeId): Promise<Configs> {
   const connection = await here.kafka.cluster.connectionTo(addressOf(here, node))
   return describe(connection, { type: 'broker', name: String(node) })
@@ -143,7 +143,7 @@ const UNITS: readonly (readonly [ending: string, unit: NonNullable<Entry['unit']
   ['.bytes', 'bytes'],
 ]
 
-/** Kafka's names end in it. */
+/** Derives the unit from the suffix of the config name. */
 function unitOf(name: string): Entry['unit'] {
   return UNITS.find(([ending]) => name.endsWith(ending))?.[1]
 }

@@ -77,7 +77,7 @@ export const groupHandlers: Handlers<Operations> = {
       : await fetchCommitted(coordinator, id, wanted, timeoutMs)
     const before = new Map(current.map((one) => [keyOf(one), one.offset]))
     const targets = await targetsOf(here, wanted, body.to)
-    // Some at a time, so that the coordinator is not long at one request; to ask again does no harm.
+    // Commit in batches, so that no request blocks the coordinator for long. Retrying is safe.
     for (let at = 0; at < targets.length && !dryRun; at += COMMITTED_AT_ONCE) {
       const some = targets.slice(at, at + COMMITTED_AT_ONCE)
       if (isShare) await resetShareOffsets(cluster, id, some)
@@ -87,7 +87,7 @@ export const groupHandlers: Handlers<Operations> = {
   },
 }
 
-/** Those that the caller may know: all of them where it may know the cluster. */
+/** Returns the groups that the caller may list: all of them if it has Describe on the cluster. */
 function known(coordinators: ReadonlyMap<string, number>, may: May): ReadonlyMap<string, number> {
   const { describe } = AclOperation
   if (may(describe, AclResource.cluster, CLUSTER_NAME)) return coordinators
@@ -100,7 +100,7 @@ function describable(coordinators: ReadonlyMap<string, number>, may: May): Reado
 
 type List = AnswerOf<Operations['groups']>
 
-/** Which groups read a topic is known only once all of them have been asked. */
+/** Lists the groups that consume a topic. Every group must be queried before the result can be paginated. */
 async function readersOf(
   here: Here,
   coordinators: ReadonlyMap<string, number>,
@@ -165,7 +165,7 @@ function isSameSet(a: readonly TopicPartition[], b: readonly TopicPartition[]): 
   return a.length === b.length && b.every((one) => keys.has(keyOf(one)))
 }
 
-/** Undefined: all partitions. Throws ApiError. */
+/** Returns undefined for all partitions. Throws ApiError. */
 function partitionsOf({ to, partitions }: Reset): readonly number[] | undefined {
   if (typeof to !== 'object' || !('offsets' in to)) return partitions
   const named = to.offsets.map(({ partition }) => partition)

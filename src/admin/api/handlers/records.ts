@@ -1,4 +1,4 @@
-// The message browser's requests: where to read, what to keep of it; and writing a record.
+// Handlers for the message browser: reading and filtering records, and producing a record.
 
 import { LINK_LEDGER_TOPIC } from '../../../base/link-status.ts'
 import { keyOf, type TopicPartition } from '../../../client/partition-offsets.ts'
@@ -129,7 +129,7 @@ function chosen(
   return indexes.map((partition) => ({ topic, partition }))
 }
 
-/** Where each partition is read. Throws ApiError where a leader does not tell. */
+/** Returns the offset range to read in each partition. Throws ApiError if a leader does not respond. */
 async function rangesOf(
   here: Here,
   partitions: readonly TopicPartition[],

@@ -92,7 +92,7 @@ function notFound(what: string): ApiError {
   return new ApiError('RESOURCE_NOT_FOUND', `${what} does not exist`, { status: 404 })
 }
 
-/** JSON can hold half of a surrogate pair, which UTF-8 would silently turn into another name or password. */
+/** JSON can hold a lone surrogate, which UTF-8 encoding would silently turn into a different name or password. */
 function checkUnicode(fields: Readonly<Record<string, unknown>>): void {
   for (const [name, value] of Object.entries(fields)) {
     if (typeof value === 'string' && !value.isWellFormed()) {

@@ -1,4 +1,4 @@
-// Logins of browsers.
+// Handlers for browser login sessions.
 
 import type { Handlers } from '../here.ts'
 import type { sessionOperations } from '../operations/session.ts'

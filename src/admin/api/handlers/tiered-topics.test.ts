@@ -1,4 +1,4 @@
-// What the API tells of a tiered topic: what the bucket has, what is on disk, and what has to follow.
+// Tests what the API reports for a tiered topic: data in tiered storage, data on local disk, and data still to upload.
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
@@ -59,7 +59,7 @@ async function detailOf(name: string) {
   return detail
 }
 
-test('of each partition: what the bucket has, where the disk begins, and what has to follow', async () => {
+test("reports each partition's tiered data, local start offset and records still to upload", async () => {
   await rig.createTopic('a', { partitions: 2, configs: { 'remote.storage.enable': 'true' } })
   const producer = new Producer(kafka)
   for (const value of ['x', 'y', 'z']) {
@@ -86,7 +86,7 @@ test('of each partition: what the bucket has, where the disk begins, and what ha
   )
 })
 
-test('a topic that is not tiered says so', async () => {
+test('a topic without tiered storage is reported as not tiered', async () => {
   await rig.createTopic('b')
   const { tier, tieredBytes } = await detailOf('b')
   assert.deepEqual([tier, tieredBytes], [null, 0])

@@ -1,4 +1,4 @@
-// The check of the bucket is answered while somebody still waits, whatever the store does.
+// The bucket check responds before the caller times out, even if the object store hangs.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,7 +8,7 @@ import type { Visit } from '../operation.ts'
 import { FakeClock } from '../../../env/testing/fake-clock.ts'
 import { tierHandlers } from './tiers.ts'
 
-test('a store that does not answer is not taken for a node that does not', async () => {
+test('an unresponsive object store is not mistaken for an unresponsive node', async () => {
   const time = new FakeClock()
   const { promise: asked, reject } = Promise.withResolvers<never>()
   const here = { timers: time.timers, cleaner: { check: () => asked } }
@@ -20,7 +20,7 @@ test('a store that does not answer is not taken for a node that does not', async
   })
   await time.advance(9_000)
   await refused
-  // What comes later is nobody's any more.
+  // A failure that arrives after the response is ignored.
   reject(new ObjectStoreError('unavailable', 'no answer'))
   await time.settle()
   assert.equal(time.timerCount, 0)

@@ -1,4 +1,4 @@
-// Tiered storage, as this node reaches the bucket.
+// Handlers that check and claim the tiered storage bucket from this node.
 
 import { ObjectStoreError } from '../../../objects/object-store.ts'
 import { ApiError } from '../../errors.ts'
@@ -6,7 +6,7 @@ import type { Handlers, Here } from '../here.ts'
 import type { tierOperations } from '../operations/tiers.ts'
 import { raceTimeout } from '../../../env/retry.ts'
 
-/** Requests to the store are retried for a minute, but commands blame the node after ten seconds of silence. */
+/** Object store requests are retried for a minute, but CLI commands report the node as unresponsive after ten seconds. */
 const ANSWER_MS_MAX = 8_000
 
 export const tierHandlers: Handlers<typeof tierOperations> = {

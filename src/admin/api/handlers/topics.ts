@@ -1,4 +1,4 @@
-// Topics: what the node knows of them, what the leaders of their partitions tell, and changes through the Kafka protocol.
+// Topic handlers. Reads combine local metadata with data from partition leaders; changes go through the Kafka protocol.
 
 import { createTopic, deleteRecordsBefore, deleteTopic, growTopic } from '../../../client/admin/topics.ts'
 import { keyOf } from '../../../client/partition-offsets.ts'
@@ -98,17 +98,17 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
   },
 }
 
-/** Of the Kafka protocol: all that are committed. */
+/** The DeleteRecords offset that means "up to the high watermark". */
 const ALL_RECORDS = -1
 const EMPTIED_AT_ONCE = 200
 const LED_MS_MAX = 2_000
 const LOOK_MS = 20
 
-/** New partitions have their first leaders in a moment; whoever made them should not see them without. */
+/** Waits briefly until new partitions have leaders, so that their creator does not see them as offline. */
 async function untilLed({ admin, kafka }: Here, name: string): Promise<void> {
   const { env } = kafka.cluster
   const turns = new Turns(env.timers)
-  /** Partitions from the first on that had a leader when they were looked at. */
+  /** The number of consecutive partitions, from partition 0, that had a leader when checked. */
   let led = 0
   await poll(env, { delay: LOOK_MS, timeoutMs: LED_MS_MAX }, async () => {
     for await (const { leader } of turns.each(admin.eachPartition(name, led))) {
@@ -123,18 +123,18 @@ function* ownTopics(names: Iterable<string>): Iterable<string> {
   for (const name of names) if (internalTopicSpec(name) === undefined) yield name
 }
 
-/** Of the topics those that the caller may know. */
+/** Yields the topics that the caller may describe. */
 function* known(topics: Iterable<string>, may: May): Iterable<string> {
   for (const name of topics) {
     if (may(AclOperation.describe, AclResource.topic, name)) yield name
   }
 }
 
-/** What leaders tell of all partitions of some topics. */
+/** Offsets and sizes that the leaders report for all partitions of some topics. */
 interface Told {
   readonly extents: ByPartition<PartitionExtent>
   readonly bytes: ByPartition<number>
-  /** Of partitions of which something is in the bucket: the others begin where their log does. */
+  /** Only for partitions with data in tiered storage. For the others, the local start is the log start offset. */
   readonly localStarts: ByPartition<number>
 }
 
@@ -183,7 +183,7 @@ interface Described {
   readonly partitions: readonly PartitionDetail[]
 }
 
-/** Undefined: it was deleted meanwhile. */
+/** Returns undefined if the topic has been deleted in the meantime. */
 async function describe({ admin }: Here, turns: Turns, name: string, told: Told): Promise<Described | undefined> {
   const topic = admin.topic(name)
   if (topic === undefined) return undefined
@@ -198,7 +198,7 @@ async function describe({ admin }: Here, turns: Turns, name: string, told: Told)
     partitions.push(partition)
     if (isUnderReplicated(view)) counts.underReplicated++
     if (isOffline(view)) counts.offline++
-    // Null where one of them is not known: a sum that lacks something would look like a loss.
+    // The total is null if any partition's value is unknown, because a partial sum would look like data loss.
     bytes = bytes === null || partition.bytes === null ? null : bytes + partition.bytes
     const { logStart, highWatermark } = partition
     records =

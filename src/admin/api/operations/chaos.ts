@@ -1,4 +1,4 @@
-// Reports of chaos runs that lie beside the node.
+// Operations on the chaos test reports that are stored on this node.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/rights.ts'
@@ -56,7 +56,7 @@ export const chaosOperations = {
     summary: 'Returns the `report.html` of a run',
     text: 'text/html; charset=utf-8',
     headers: {
-      // It brings its own styles, runs nothing, and is kept from everything else, this API too.
+      // The report uses inline styles, runs no scripts, and is sandboxed from everything else, including this API.
       'content-security-policy':
         "default-src 'none'; style-src 'unsafe-inline'; img-src data:; frame-ancestors 'self'; sandbox",
     },

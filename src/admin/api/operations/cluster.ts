@@ -1,4 +1,4 @@
-// The cluster as a whole: its state, and where leaderships are.
+// Cluster-wide operations: status and partition leadership.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/rights.ts'

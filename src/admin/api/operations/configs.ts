@@ -1,4 +1,4 @@
-// Configs of topics, groups and nodes, with what they mean.
+// Operations on the configs of topics, groups and nodes.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/rights.ts'

@@ -1,4 +1,4 @@
-// The API about itself.
+// The operation that returns the OpenAPI description.
 
 import * as z from 'zod/mini'
 import type { Operation } from '../operation.ts'

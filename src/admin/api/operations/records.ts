@@ -1,4 +1,4 @@
-// The records of a topic: read by offset, time and content, and written.
+// Operations that produce records, and read them by offset, timestamp or content.
 
 import * as z from 'zod/mini'
 import { PRIMITIVE_FORMATS } from '../../../base/primitive-formats.ts'
@@ -9,14 +9,14 @@ import type { Operation } from '../operation.ts'
 const MIB = 1024 * 1024
 export const RECORDS_DEFAULT = 50
 export const RECORDS_MAX = 500
-/** Of keys, values and headers in one answer; the first record comes whatever its size. */
+/** The maximum size of keys, values and headers in one response. The first record is returned regardless of its size. */
 export const ANSWER_BYTES_MAX = 4 * MIB
-/** What one request looks through. */
+/** The maximum number of bytes that one request scans. */
 export const SCAN_BYTES_MAX = 32 * MIB
-/** Records and headers of one batch. Each becomes an object, and a few compressed kilobytes can hold millions. */
+/** The maximum number of records plus headers in one batch. Each becomes an object, and a few compressed kilobytes can hold millions. */
 export const BATCH_PARTS_MAX = 500_000
 export const SCAN_MS_MAX = 2_000
-/** Of the decoded keys and values in one response. */
+/** The maximum total length of the decoded keys and values in one response. */
 export const DECODED_CHARACTERS_MAX = 16 * MIB
 
 const time = (): z.ZodMiniString => z.string().check(z.minLength(1), z.maxLength(40))

@@ -7,7 +7,7 @@ import type { Operation } from '../operation.ts'
 
 const subject = 'Users, ACLs and quotas'
 
-/** As the controller bounds user names. */
+/** The same limit that the controller applies to user names. */
 const NAME_CHARACTERS_MAX = 1000
 
 const password = about('The password is stored only as SCRAM credentials, and is never logged.', text(1000))

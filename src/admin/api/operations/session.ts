@@ -1,4 +1,4 @@
-// Who the caller is, and how a browser logs in.
+// Operations that identify the caller and log a browser in or out.
 
 import * as z from 'zod/mini'
 import { SESSION_HOURS_MAX, WAYS_IN } from '../../callers/ways.ts'

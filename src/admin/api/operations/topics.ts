@@ -1,4 +1,4 @@
-// Topics: listed, described, made, grown, shortened, deleted.
+// Operations that list, describe, create and delete topics, add partitions and delete records.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/rights.ts'

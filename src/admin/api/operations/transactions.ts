@@ -1,11 +1,11 @@
-// Transactions: listing, describing and aborting them, and finding those that hold back a topic.
+// Operations that list, describe and abort transactions, and find those that hold back a topic's last stable offset.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/rights.ts'
 import { about, index, named, next, page, whole } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
-/** The partitions for which one request looks up the producer that holds them back. */
+/** The maximum number of partitions for which one request looks up the producer that holds back the last stable offset. */
 export const HOLDERS_MAX = 100
 
 const transactionFields = {

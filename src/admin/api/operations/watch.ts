@@ -1,4 +1,4 @@
-// Watching the cluster: what its nodes do, what happened, and both as a stream.
+// Monitoring operations: node statistics, cluster events, and a stream of both.
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/rights.ts'

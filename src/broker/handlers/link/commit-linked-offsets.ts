@@ -17,7 +17,7 @@ type Request = RequestOf<typeof commitLinkedOffsets>
 type Response = ResponseInputOf<typeof commitLinkedOffsets>
 type Asked = Request['offsets'][number]
 
-/** Of OffsetCommit: it names topics by id. */
+/** The OffsetCommit version used, which identifies topics by id. */
 const COMMIT_VERSION = 10
 
 export class CommitLinkedOffsetsHandler extends BrokerHandler<Request, Response> {

@@ -95,7 +95,7 @@ export class AlterShareGroupOffsetsHandler extends BrokerHandler<Request, Respon
     }
   }
 
-  /** A restore gives groups their positions, also where members already wait for them. */
+  /** True if the request comes from a restore, which may set offsets even if the group has members waiting for them. */
   #isOfRestore(context: RequestContext, topics: readonly TopicStartOffsets[]): boolean {
     const { controller, authorizer } = this.services
     const isBeingRestored = ({ topicId }: TopicStartOffsets): boolean => {
@@ -110,7 +110,7 @@ export class AlterShareGroupOffsetsHandler extends BrokerHandler<Request, Respon
   }
 }
 
-/** Where the request names a partition twice, the last offset counts. */
+/** If the request names a partition twice, the last offset wins. */
 function validOffsets(checked: readonly CheckedTopic[]): TopicStartOffsets[] {
   const topics = new Map<string, TopicStartOffsets & { readonly startOffsets: Map<number, number> }>()
   for (const { topicId, topicName, partitions } of checked) {

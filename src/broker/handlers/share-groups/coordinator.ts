@@ -9,7 +9,7 @@ import { AclResource, type AclOperation } from '../../../security/rights.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
 
-/** Why no request of this client about the group can be served; undefined if one can. */
+/** Checks the feature level and the group ACL. Returns the error, or undefined if the request may proceed. */
 export function shareGroupRefusal(
   { controller, authorizer }: Services,
   context: RequestContext,
@@ -33,7 +33,7 @@ export function onShareGroupCoordinator<Response>(
   return shard === undefined ? Promise.resolve(new GroupError(errorCode)) : act(shard.host)
 }
 
-/** So that a topic that was just created on another node is found. Without a controller, the names stay unknown. */
+/** Refreshes metadata to find a topic that was just created on another node. Without a controller, the names stay unknown. */
 export async function catchUpIfUnknown({ controller }: Services, names: readonly string[]): Promise<void> {
   if (names.some((name) => !controller.image.topics.has(name))) await controller.catchUp()
 }
@@ -47,7 +47,7 @@ export function errorFieldsOf(error: GroupError | undefined): {
   return { errorCode: error.errorCode, errorMessage: error.errorMessage ?? errorMessage(error.errorCode) }
 }
 
-/** For `logChange`. A change of share state takes several steps, so after a coordinator's failure it may have taken effect. */
+/** The error code to audit. A share state change takes several steps, so it may have taken effect despite a coordinator failure. */
 export function auditedOutcome(error: GroupError | undefined): ErrorCode {
   if (error === undefined) return ErrorCode.NONE
   return error.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE ? ErrorCode.REQUEST_TIMED_OUT : error.errorCode

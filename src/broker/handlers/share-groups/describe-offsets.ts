@@ -29,7 +29,7 @@ export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Res
     'and say why dead letters cannot be written (10004).'
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
-    // A short request must not be able to repeat a long response.
+    // Describe a whole group only once, so that a small request cannot multiply a large response.
     const whole = new Set<string>()
     const asked = request.groups.filter(({ groupId, topics }) => {
       if (topics !== null) return true

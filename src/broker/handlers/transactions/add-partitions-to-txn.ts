@@ -1,4 +1,4 @@
-// AddPartitionsToTxn: adds partitions to a transaction, all or none; from version 4 for several transactions, or only to verify.
+// AddPartitionsToTxn: atomically adds partitions to a transaction. From version 4 it takes several transactions, and can verify only.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
@@ -20,7 +20,7 @@ type Needed = Pick<Services, 'authorizer' | 'transactions' | 'controller'>
 const FENCED_SINCE = 2
 const BATCHED_SINCE = 4
 const ABORTABLE_SINCE = 5
-/** Producers send one. Each takes time in proportion to the partitions that its transaction already has. */
+/** Producers send one transaction per request. Each costs time in proportion to the partitions that it already has. */
 const TRANSACTIONS_MAX = 100
 
 export class AddPartitionsToTxnHandler implements ApiHandler<Request, Response> {
@@ -62,7 +62,7 @@ export class AddPartitionsToTxnHandler implements ApiHandler<Request, Response> 
     const denied = new Set(topics.map(({ name }) => name).filter((name) => !mayWrite(name)))
     const problemOf: ErrorOf = (topic, partition) => {
       const known = controller.image.topics.get(topic)
-      // No ACL lets a producer have markers written to a coordinator's log. Offsets join with AddOffsetsToTxn.
+      // No ACL lets a producer add an internal topic, which would put markers in a coordinator's log. Offsets use AddOffsetsToTxn.
       const isReserved = known?.isInternal === true && !isBroker
       if (isReserved || denied.has(topic)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
       const exists = known?.partitions[partition] !== undefined

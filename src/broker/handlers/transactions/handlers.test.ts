@@ -1,4 +1,4 @@
-// What the handlers of transactions add to the coordinator: versions, ACLs of single topics, and filters.
+// What the transaction handlers add to the coordinator: version handling, per-topic ACLs and filters.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -8,7 +8,7 @@ import { AclResource } from '../../../security/rights.ts'
 import { accessRig } from '../../testing/access-rig.ts'
 import { beginTransaction } from '../../testing/begin-transaction.ts'
 
-test('partitions are added all or none, in the batched form with the ACLs of a producer', async (t) => {
+test("partitions are added atomically, and a producer's ACLs suffice for the batched form", async (t) => {
   const { rig, client, authorizer } = await accessRig(t)
   await rig.createTopic('more')
   const producer = { transactionalId: 't', ...(await beginTransaction(rig, 't', 'there')) }
@@ -86,7 +86,7 @@ test('transactions are listed by pattern, duration and ACL', async (t) => {
   assert.deepEqual(await list({ transactionalIdPattern: 'app-.' }), ['app-1'])
   assert.deepEqual(await list({ durationFilter: 3_600_000 }), [])
   assert.equal(await list({ transactionalIdPattern: '(' }), 'INVALID_REGULAR_EXPRESSION')
-  // RE2 takes time in proportion to the pattern, with its repetitions written out, times the id.
+  // RE2's cost is proportional to the pattern's size, with repetitions expanded, times the id's length.
   const tooLarge = 'INVALID_REGULAR_EXPRESSION'
   assert.equal(await list({ transactionalIdPattern: 'a{1000}'.repeat(9) }), tooLarge)
   assert.deepEqual(await list({ transactionalIdPattern: 'a{1000}' }), [])

@@ -18,7 +18,7 @@ type Listed = Response['transactionStates'][number]
 type Needed = Pick<Services, 'authorizer' | 'transactions' | 'env'>
 
 const STATES: ReadonlySet<string> = new Set([...STORED_TRANSACTION_STATES, 'PrepareEpochFence', 'Dead'])
-/** In steps of `Turns`. */
+/** The cost of one id against the event loop budget of `Turns`. */
 const STEPS_PER_ID = 0.1
 
 export class ListTransactionsHandler implements ApiHandler<Request, Response> {
@@ -64,7 +64,7 @@ export class ListTransactionsHandler implements ApiHandler<Request, Response> {
     }
   }
 
-  /** Undefined: the pattern is invalid, or matching it would stall the event loop. */
+  /** Filters by id pattern. Returns undefined if the pattern is invalid, or would stall the event loop. */
   async #matching(listed: Listed[], pattern: string): Promise<Listed[] | undefined> {
     if (pattern === '') return listed
     const ids = listed.map(({ transactionalId }) => transactionalId)

@@ -1,4 +1,4 @@
-// What the handlers of transactional producers share: the ACL check, and error codes that older clients do not know.
+// Helpers shared by the transaction handlers: the ACL check, and error codes for older clients.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Requester, Authorizer } from '../../../security/authorizer.ts'
@@ -8,7 +8,7 @@ export function mayUseTransactionalId(authorizer: Authorizer, requester: Request
   return authorizer.allows(requester, AclOperation.write, AclResource.transactionalId, id)
 }
 
-/** `fencedSince`: the first version of the API that has PRODUCER_FENCED. */
+/** Maps PRODUCER_FENCED to INVALID_PRODUCER_EPOCH for API versions before `fencedSince`. */
 export function fencedErrorFor(error: ErrorCode, version: number, fencedSince: number): ErrorCode {
   const isUnknown = error === ErrorCode.PRODUCER_FENCED && version < fencedSince
   return isUnknown ? ErrorCode.INVALID_PRODUCER_EPOCH : error

@@ -1,4 +1,4 @@
-// WriteTxnMarkers: an operator aborts a transaction (KIP-664). Nodes send their markers over RPCs of their own.
+// WriteTxnMarkers: lets an operator abort a transaction (KIP-664). Nodes send their own markers over internal RPCs instead.
 
 import { topicNameProblem } from '../../../controller/topic-names.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -16,7 +16,7 @@ type Request = RequestOf<typeof writeTxnMarkers>
 type Response = ResponseInputOf<typeof writeTxnMarkers>
 type Needed = Pick<Services, 'authorizer' | 'transactions' | 'env'>
 
-/** Each takes an RPC to all coordinators. Kafka's tools send one. */
+/** Each partition needs an RPC to every coordinator. Kafka's tools send one partition per request. */
 const PARTITIONS_MAX = 1_000
 
 export class WriteTxnMarkersHandler implements ApiHandler<Request, Response> {

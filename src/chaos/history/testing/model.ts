@@ -1,5 +1,5 @@
-// Histories of a log that does everything right, for tests: random clients against a list per partition, with operations
-// that overlap, fail, or stay indeterminate.
+// Generates correct histories for tests. Random clients run against one array per partition, with operations that overlap, fail or
+// stay indeterminate.
 
 import { Prng } from '../../../env/sim/prng.ts'
 import type { History, CallOutcome, SeenRecord, SentRecord } from '../history.ts'
@@ -36,7 +36,7 @@ export interface ModelOptions {
   readonly partitions: number
 }
 
-/** One correct cluster and its clients; `run` makes a history. */
+/** A model of a correct cluster and its clients. `Model.history` generates a history. */
 export class Model {
   readonly #chance: Prng
   readonly #recorder: Recorder
@@ -47,7 +47,7 @@ export class Model {
   readonly #setting = { value: 'a' }
   #identities = 0
   #step = 0
-  /** Operations that were asked for: `apply` does them, `finish` answers. */
+  /** One callback per pending operation, which records its response. */
   readonly #open: (() => void)[] = []
 
   constructor(seed: number, { partitions }: ModelOptions) {
@@ -132,7 +132,7 @@ export class Model {
       const records = sent.map((r, i) => ({ ...r, outcome, offset: known ? base + i : -1 }))
       this.#recorder.end(begun, { ...common, records })
     }
-    // Which of several completed first says nothing about their offsets; that they were answered does.
+    // Responses complete in random order, which says nothing about offsets. Some indeterminate writes never complete.
     if (outcome !== 'indeterminate' || this.#chance.chance(0.5)) this.#open.push(answer)
   }
 
@@ -259,7 +259,7 @@ export class Model {
     this.#recorder.note('admin', { kind: 'list', topics: ['orders#1'] })
   }
 
-  /** The reads after which nothing more is owed. */
+  /** Records the final reads, which end the history. */
   #settle(): void {
     this.#fetchCommitted()
     for (const log of this.#logs) {

@@ -1,10 +1,10 @@
-// Histories made wrong on purpose, one way for each name: what a checker is worth is what it finds.
+// Plants one error per anomaly name in a correct history, to prove that the checker finds it.
 
 import type { Prng } from '../../../env/sim/prng.ts'
 import type { AnomalyName } from '../anomaly.ts'
 import type { Final, History, HistoryOperation, Poll, Produce, SeenRecord } from '../history.ts'
 
-/** Undefined where this history gives no occasion for it. */
+/** Returns the history with an error planted, or undefined if the history has no suitable operation. */
 export type Plant = (history: History, chance: Prng) => History | undefined
 
 function pick<T>(chance: Prng, items: readonly T[]): T | undefined {
@@ -27,7 +27,7 @@ function same(a: SeenRecord, b: { readonly topic: string; readonly partition: nu
   return a.topic === b.topic && a.partition === b.partition
 }
 
-/** An acknowledged record that the final read has, with that read. */
+/** Picks an acknowledged record that is in the final read, and returns it with its produce and that read. */
 function acknowledged(
   history: History,
   chance: Prng,
@@ -49,7 +49,7 @@ function acknowledged(
   return pick(chance, candidates)
 }
 
-/** Without the value, wherever anyone read it. */
+/** Removes the value from all reads. */
 function unread(history: History, value: string): History {
   return history.map((op) =>
     op.kind === 'poll' || op.kind === 'final'
@@ -166,7 +166,7 @@ export const plants: Readonly<Partial<Record<AnomalyName, Plant>>> = {
     const { op, records } = found
     const [first, ...rest] = records
     if (first === undefined) return undefined
-    // It stood before the first record, and is given the second.
+    // Position the consumer at the first record, and let its poll start at the second.
     const { topic, partition } = first
     const assign: HistoryOperation = {
       ...op,
@@ -311,7 +311,7 @@ export const plants: Readonly<Partial<Record<AnomalyName, Plant>>> = {
   },
 }
 
-/** Deleted records are no gap, and neither is one that nobody else read. */
+/** Omitting a record counts as a skip only if the final read has it, because otherwise it may be deleted or unknown. */
 function canMiss(history: History, read: SeenRecord | undefined): boolean {
   return (
     read !== undefined &&
@@ -319,14 +319,14 @@ function canMiss(history: History, read: SeenRecord | undefined): boolean {
   )
 }
 
-/** A last reading of a group's offsets, after an acknowledged commit, with another answer. */
+/** Appends a fetch of the group's offsets that contradicts the last acknowledged commit. */
 function committedAs(history: History, chance: Prng, change: (offset: number) => number): History | undefined {
   const commits = history.filter((op) => op.kind === 'commit')
   const last = commits.findLast((op) => op.outcome === 'ok')
   const [position] = last?.positions ?? []
   if (last === undefined || position === undefined || position.offset < 1) return undefined
   const lower = change(position.offset)
-  // Any other value that may be there after it would be a fair answer.
+  // Give up if another commit could legitimately explain the changed offset.
   const excused = commits.some(
     (op) =>
       op !== last &&

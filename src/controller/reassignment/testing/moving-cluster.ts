@@ -47,7 +47,7 @@ export class MovingCluster {
     return this.controller.image
   }
 
-  /** A new controller that knows only the log. */
+  /** Starts a new controller, which recovers only from the log. */
   async restart(): Promise<void> {
     ;(this.controller as Controller | undefined)?.close()
     const levels = this.#levels
@@ -98,13 +98,13 @@ export class MovingCluster {
     return logIdOf(this.image.topics.get(topic)!, index)
   }
 
-  /** Ascending; undefined without a step. */
+  /** The voters of the group's current step, ascending, or undefined without a step. */
   stepOf(id: LogId): number[] | undefined {
     const step = groupOf(this.image, id)?.reassignment?.step
     return step && nodeIdsOf(step.voters).toSorted((a, b) => a - b)
   }
 
-  /** The leader reports in a new epoch; by default that it has completed the current step. */
+  /** Sends a leader's report in a new epoch. By default, it reports the current step as complete. */
   async report(
     logId: LogId,
     said: { voters?: readonly number[]; stepId?: number; epoch?: number } = {},

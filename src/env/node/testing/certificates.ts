@@ -1,11 +1,11 @@
-// Test support: an authority and certificates that it signed, made anew for each run.
+// Test support: a CA and the certificates that it signs, generated for each run.
 
 import type { TlsIdentity } from '../../tls.ts'
 import { CertificateAuthority } from '../certificate-authority.ts'
 
 export class TestAuthority {
   readonly #authority: CertificateAuthority
-  /** As whoever trusts it is given it. */
+  /** The CA certificate in PEM form, for truststores. */
   readonly certificate: Uint8Array
 
   constructor(name: string, parent?: TestAuthority) {
@@ -13,7 +13,7 @@ export class TestAuthority {
     this.certificate = Buffer.from(this.#authority.certificate)
   }
 
-  /** Good for the host names `localhost` and `names`, and for 127.0.0.1, and for so many days. */
+  /** Issues a certificate for `localhost`, 127.0.0.1 and `names`, valid for `days`. */
   identity(name: string, names: readonly string[] = [], days = 1): TlsIdentity {
     const hosts = ['localhost', '127.0.0.1', ...names]
     const { certificate, key } = this.#authority.issue(name, { hosts, days })

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
 import { freePorts } from './free-ports.ts'
 
-test('reserved ports go to no other caller, in this process or another, though nobody listens on them', async () => {
+test('reserved ports go to no other caller, in this process or another, even while nothing listens on them', async () => {
   const own = await Promise.all([freePorts(40), freePorts(40)])
   const module = import.meta.resolve('./free-ports.ts')
   const script = `import('${module}').then((m) => m.freePorts(40)).then((port) => console.log(String(port)))`

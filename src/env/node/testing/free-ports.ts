@@ -5,7 +5,7 @@
 import { createServer } from 'node:net'
 import { isFree } from '../free-port.ts'
 
-/** Below the ephemeral ports, and below those that `chronik chaos` and the benchmarks take. */
+/** These ports are below the ephemeral range, and below those that `chronik chaos` and the benchmarks use. */
 const FIRST_LOCK_PORT = 11_800
 const FIRST_PORT = 12_000
 const BLOCK_PORTS = 32

@@ -1,4 +1,4 @@
-// Test support: an identity provider with its keys, and the tokens that it makes.
+// Test support: an OAuth identity provider with its signing keys and tokens.
 
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto'
 
@@ -9,12 +9,12 @@ export class IdentityProvider {
     this.rotate('first')
   }
 
-  /** From now on it signs with a new key, and publishes no other. */
+  /** Switches to a new signing key, and stops publishing the old ones. */
   rotate(id: string): void {
     this.#keys = [{ id, ...generateKeyPairSync('ec', { namedCurve: 'P-256' }) }]
   }
 
-  /** The key set as it is published. */
+  /** The published JSON Web Key Set. */
   get published(): Uint8Array {
     const keys = this.#keys.map(({ id, publicKey }) => ({ ...publicKey.export({ format: 'jwk' }), kid: id }))
     return new TextEncoder().encode(JSON.stringify({ keys }))
@@ -36,7 +36,7 @@ export class IdentityProvider {
     return `${text}.${signature.toString('base64url')}`
   }
 
-  /** What a client sends to log in. */
+  /** The SASL OAUTHBEARER message with which a client authenticates as `user`. */
   messageFor(user: string, endsMs: number, header: object = {}): Uint8Array {
     const token = this.tokenFor(user, endsMs, { header })
     return Buffer.from(`n,,\u0001auth=Bearer ${token}\u0001\u0001`)

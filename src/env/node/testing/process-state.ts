@@ -1,9 +1,9 @@
-// What a process is doing, for tests that signal and kill.
+// Reads a process's state, for tests that send signals.
 
 import { execFile } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 
-/** As `ps` names it: R and S run or sleep, T is stopped, Z is dead; undefined where there is no such process. */
+/** The `ps` state letter (R running, S sleeping, T stopped, Z zombie), or undefined if there is no such process. */
 export async function processState(pid: number): Promise<string | undefined> {
   if (!existsSync('/proc/self/stat')) return fromPs(pid)
   try {

@@ -1,8 +1,8 @@
-// What a server-side assignor is: a pure function from subscriptions and the previous target assignment to the next one.
+// The interface of a server-side assignor: a pure function from subscriptions and the previous target assignment to the next one.
 
 import type { Assignment } from '../../heartbeat/assignment.ts'
 
-/** One object for each topic. */
+/** Assignors compare topics by identity, so there must be exactly one object per topic. */
 export interface AssignableTopic {
   readonly topicId: string
   readonly partitionCount: number
@@ -13,14 +13,14 @@ export interface AssignableMember {
   readonly instanceId: string | null
   /** Members with the same subscription should share the set, so that it is examined once. */
   readonly topics: ReadonlySet<AssignableTopic>
-  /** It may name partitions that no longer exist, or that the member no longer subscribes to. */
+  /** The previous target assignment. It may include partitions that no longer exist or that the member no longer subscribes to. */
   readonly target: Assignment
 }
 
 export interface AssignorInput {
   /** Where several members could equally well gain or lose a partition, the earlier one does. */
   readonly members: readonly AssignableMember[]
-  /** Who owns the partition now. A partition that its target has not taken yet moves at no cost. */
+  /** Returns the partition's current owner. A partition that its target member does not own yet can be moved at no cost. */
   readonly ownerOf: (topicId: string, partition: number) => string | undefined
 }
 

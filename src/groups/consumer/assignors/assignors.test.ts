@@ -72,7 +72,7 @@ test('with equal subscriptions, uniform keeps as many partitions in place as bal
   }
 })
 
-test('among 1,000 members, a departure changes only the first few, and a return takes back what is not owned yet', () => {
+test('with 1,000 members, a leave affects only the first few, and a rejoin takes back partitions not yet owned', () => {
   const topics = new Set([{ topicId: 't', partitionCount: 5_000 }])
   const fresh = Array.from({ length: 1_000 }, (_, i) => ({ memberId: `m${i}`, instanceId: null, topics, target: [] }))
   const all = run(assignUniformly, fresh)

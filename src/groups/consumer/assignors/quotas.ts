@@ -1,26 +1,32 @@
 // How many partitions each member gets from the `uniform` assignor. Topics with the same subscribers form a pool, whose partitions are
 // interchangeable. One pool is balanced in one step; several are balanced in turn until none changes.
 
-/** A member's part in one pool. */
+/** A member's share of one pool. */
 export interface PoolShare {
-  /** Shared by the member's parts in all pools: the sum of their quotas. */
+  /** `load` is the sum of the member's quotas in all pools. All of the member's shares refer to this one object. */
   readonly member: { load: number }
-  /** At first, the partitions of the pool that the member's previous target has. */
+  /** The number of the pool's partitions that the member gets. Initially, the number in its previous target assignment. */
   quota: number
-  /** How many of those the member owns already. */
+  /** How many of the pool's partitions in its previous target the member already owns. */
   owned: number
 }
 
 export interface PoolQuotas {
   readonly partitionCount: number
-  /** In the order in which members should gain or lose. */
+  /** Ordered by which member should gain or lose a partition first. */
   readonly shares: readonly PoolShare[]
 }
 
-/** Shares visited, after which no further pass begins. Only hundreds of overlapping subscriptions reach it, and end a little uneven. */
+/**
+ * No new pass starts after this many shares were visited. It takes hundreds of overlapping subscriptions to reach the limit, and the
+ * result is then slightly uneven.
+ */
 const WORK_MAX = 500_000
 
-/** Afterwards each pool's quotas add up to its partitions, and no member has two more than another that could take one of them. */
+/**
+ * Adjusts quotas until each pool's add up to its partition count, and no member has two partitions more than another member that
+ * could take one of them.
+ */
 export function balanceQuotas(pools: readonly PoolQuotas[]): void {
   // Pools with few subscribers have the least choice.
   const ordered = pools.toSorted((a, b) => a.shares.length - b.shares.length)
@@ -48,7 +54,7 @@ function isBalanced({ partitionCount, shares }: PoolQuotas): boolean {
 
 const loadElsewhere = ({ member, quota }: PoolShare): number => member.load - quota
 
-/** Raises all subscribers to the highest load that the pool can give them all. The rest goes where the fewest partitions move. */
+/** Raises all subscribers to the highest common load that the pool allows. The remainder goes where it moves the fewest partitions. */
 function fill({ partitionCount, shares }: PoolQuotas): void {
   const loads = Int32Array.from(shares, loadElsewhere).toSorted()
   let [count, total] = [0, partitionCount]

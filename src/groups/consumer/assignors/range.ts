@@ -11,7 +11,7 @@ export function assignByRange({ members }: AssignorInput): Map<string, Assignmen
       subscribers.set(topic, (subscribers.get(topic) ?? 0) + sharing.length)
     }
   }
-  /** How many subscribers of the topic have their range. */
+  /** How many of each topic's subscribers have been assigned a range so far. */
   const served = new Map<AssignableTopic, number>()
   const targets = new Map<string, Assignment>()
   for (const { memberId, topics } of members.toSorted(byStableIdentity)) {

@@ -10,13 +10,13 @@ interface Member {
   readonly input: AssignableMember
   readonly rank: number
   load: number
-  /** Its partitions by topic id, once it is known that they differ from its previous target. */
+  /** The member's new partitions by topic id. Undefined as long as its previous target is unchanged. */
   changed: Map<string, number[]> | undefined
 }
 
 interface Share extends PoolShare {
   readonly member: Member
-  /** The partitions that it has so far. */
+  /** The number of partitions assigned to this share so far. */
   count: number
 }
 
@@ -30,7 +30,7 @@ interface Pool {
 interface Topic {
   readonly topicId: string
   readonly pool: Pool
-  /** By partition. */
+  /** The share that each partition is assigned to, indexed by partition. */
   readonly targets: (Share | undefined)[]
 }
 
@@ -112,7 +112,7 @@ function keepPrevious(member: Member, topics: ReadonlyMap<string, Topic>, { owne
   }
 }
 
-/** A member gives up first what it does not own yet, and then its highest partitions, which spreads the loss over the topics. */
+/** Trims each share to its quota. Partitions not yet owned go first, then the highest-numbered, which spreads the loss over topics. */
 function releaseExcess(pool: Pool, { ownerOf }: AssignorInput): void {
   const excess = new Map<Share, (Slot & { readonly isOwned: boolean })[]>()
   for (const share of pool.shares) if (share.count > share.quota) excess.set(share, [])
@@ -134,7 +134,7 @@ function releaseExcess(pool: Pool, { ownerOf }: AssignorInput): void {
   }
 }
 
-/** In turns, so that each topic is spread over the members. */
+/** Assigns the remaining partitions round-robin, so that each topic is spread over the members. */
 function dealUnassigned(pool: Pool): void {
   const queue = pool.shares.filter(({ count, quota }) => count < quota)
   let next = 0

@@ -84,7 +84,7 @@ export class ShareStateDouble implements ShareStatePort {
 export class ShareGroupRig {
   readonly rig: GroupRig
   readonly port: ShareStateDouble
-  /** As each member last heard it. */
+  /** The last epoch that each member received. */
   readonly epochs = new Map<string, number>()
 
   constructor(options: GroupRigOptions = {}, port = new ShareStateDouble()) {
@@ -102,7 +102,7 @@ export class ShareGroupRig {
     return next
   }
 
-  /** Subscribes to `t` when it joins, unless told otherwise. */
+  /** Sends a heartbeat. A joining member subscribes to `t` by default. */
   async heartbeat(
     memberId: string,
     {
@@ -141,7 +141,7 @@ export class ShareGroupRig {
     return group
   }
 
-  /** From partition 0 on. Returns the first error. */
+  /** Sets start offsets, beginning with partition 0. Returns the first error code. */
   async alter(topicName: string, offsets: readonly number[], isOfRestore = false): Promise<number> {
     const topics = [{ topicName, topicId: this.rig.idOf(topicName), startOffsets: new Map(offsets.entries()) }]
     const outcome = await this.#settle((host) => alterShareOffsets(host, 'g', topics, { isOfRestore }))
@@ -153,7 +153,7 @@ export class ShareGroupRig {
     return firstStateError(await this.#settle((host) => deleteShareOffsets(host, 'g', topics)))?.errorCode ?? 0
   }
 
-  /** By partition; undefined where the share coordinator has no state. */
+  /** Start offsets by partition; undefined where the share coordinator has no state. */
   startOffsets(topic: string): (number | undefined)[] {
     const topicId = this.rig.idOf(topic)
     const length = this.rig.topics.get(topic) ?? 0

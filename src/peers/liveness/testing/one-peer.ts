@@ -1,4 +1,4 @@
-// Test support: one node against a peer that says whatever the test wants.
+// Test support: one node against a scripted peer.
 
 import assert from 'node:assert/strict'
 import { asLeaderEpoch, asLogId, asNodeId, type LeaderEpoch, type LogId } from '../../../base/brand.ts'
@@ -15,9 +15,9 @@ export class OnePeer {
   readonly sent: Heartbeat[] = []
   readonly epochs = new Map<LogId, LeaderEpoch>([[GROUP, asLeaderEpoch(3)]])
   readonly liveness: Liveness
-  /** The peer's process that is connected. */
+  /** The peer's currently connected process. */
   peer = PEER
-  /** Called by each handler, after it is noted. */
+  /** Called by each handler after its event is recorded. */
   onEvent: (event: string) => void = () => {}
   #events: string[] = []
   #seq = 0
@@ -50,7 +50,7 @@ export class OnePeer {
     this.liveness.start()
   }
 
-  /** Its peer is connected, and has answered. */
+  /** Creates a node whose peer is connected and has replied. */
   static up(): OnePeer {
     const node = new OnePeer()
     node.liveness.transportUp(PEER)
@@ -71,7 +71,7 @@ export class OnePeer {
     return events
   }
 
-  /** The next frame of the peer, which has received everything, but for what the test says. */
+  /** Delivers the peer's next frame. It acknowledges everything, unless the arguments override that. */
   tell(parts: Partial<Heartbeat> = {}, receipt: Partial<Heartbeat['receipt']> = {}): void {
     this.#seq += 1
     const last = this.last()
@@ -93,7 +93,7 @@ export class OnePeer {
     this.liveness.receive(this.peer, encodeHeartbeat(frame))
   }
 
-  /** Until what was to be sent soon has been sent. */
+  /** Runs the simulation until deferred sends have happened. */
   async turn(): Promise<void> {
     await this.pass(0.1)
   }

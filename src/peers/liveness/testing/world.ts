@@ -1,5 +1,5 @@
-// Test support: nodes that have liveness and nothing else, over links that delay, lose and cut, in virtual time. What a
-// node's handlers were told is kept as short texts.
+// Test support: nodes that run only `Liveness`, in virtual time, over links that delay and drop frames or are cut. Each node's
+// handler calls are recorded as short strings.
 
 import { deepEqual } from 'node:assert/strict'
 import { assert } from '../../../base/assert.ts'
@@ -8,22 +8,22 @@ import type { Timer, Timers } from '../../../env/env.ts'
 import { Simulation } from '../../../env/sim/simulation.ts'
 import { Liveness } from '../liveness.ts'
 
-/** The one that a test needs no name of its own for. */
+/** The default group for tests. */
 export const GROUP = asLogId('orders-0')
 
-/** From one node to another. */
+/** A one-way link between two nodes. */
 export interface Link {
   delayMsMin: number
   delayMsMax: number
-  /** Of a frame to vanish. */
+  /** The probability that a frame is dropped. */
   loss: number
-  /** Everything vanishes. */
+  /** All frames are dropped. */
   cut: boolean
-  /** `send` takes nothing. */
+  /** `send` refuses all frames. */
   full: boolean
-  /** Frames overtake one another. */
+  /** Frames may arrive out of order. */
   reorders: boolean
-  /** Frames and bytes taken. */
+  /** The frames and bytes that `send` has accepted. */
   frames: number
   bytes: number
   bytesMax: number
@@ -43,7 +43,7 @@ export class World {
   readonly options: WorldOptions
   readonly nodes: readonly TestNode[]
   readonly #links = new Map<string, Link>()
-  /** Per pair: grows with each connection; odd while it stands. */
+  /** A counter per pair of nodes, which is incremented on each connect and disconnect. It is odd while they are connected. */
   readonly #connections = new Map<string, number>()
 
   constructor(options: WorldOptions = {}) {
@@ -116,7 +116,7 @@ export class World {
       [b, a],
     ] as const) {
       this.#at(self, () => {
-        // After a reconnection it is that which ends the old one.
+        // After a reconnect, the new connection ends the old one instead.
         if (this.connection(a, b) !== connection) return
         this.node(self).liveness.transportDown(asNodeId(peer))
       })
@@ -158,7 +158,7 @@ export class World {
     await this.sim.run({ untilMs: this.sim.nowMs + ms })
   }
 
-  /** Each side learns it at a moment of its own. */
+  /** Runs the callback on the node after a random delay, so that the two sides learn of an event at different times. */
   #at(self: number, run: () => void): void {
     const node = this.node(self)
     this.sim.after(this.sim.chance.float(), () => {
@@ -169,11 +169,11 @@ export class World {
 
 export class TestNode {
   readonly id: NodeId
-  /** What the handlers were told since the last `takeEvents`. */
+  /** The handler calls since the last `takeEvents`. */
   events: string[] = []
-  /** Durable: what a restart keeps. */
+  /** Durable state, which survives a restart. */
   readonly epochs = new Map<LogId, LeaderEpoch>()
-  /** Groups that it can't vouch for. */
+  /** The groups for which `epochOf` returns undefined. */
   readonly unknown = new Set<LogId>()
   boot = 0
   alive = false
@@ -257,7 +257,7 @@ export class TestNode {
     return this.#paused
   }
 
-  /** SIGSTOP: what should happen happens at SIGCONT. */
+  /** Like SIGSTOP: all callbacks are deferred until `resume`. */
   pause(): void {
     this.#paused = true
   }
@@ -300,7 +300,7 @@ function pairOf(a: number, b: number): string {
   return `${Math.min(a, b)}-${Math.max(a, b)}`
 }
 
-/** All nodes up for each other, nothing told yet. */
+/** Starts a cluster in which all nodes see each other as up, with no events pending. */
 export async function started(options: WorldOptions = {}): Promise<World> {
   const world = new World(options)
   for (const node of world.nodes) node.start()
@@ -316,7 +316,7 @@ export async function started(options: WorldOptions = {}): Promise<World> {
   return world
 }
 
-/** Every node knows the group in this epoch, and node 1 leads it. */
+/** Sets the group's epoch on every node, and makes node 1 its leader. */
 export function lead(world: World, at: number, one: LogId = GROUP): void {
   for (const node of world.nodes) node.setEpoch(one, asLeaderEpoch(at))
   world.node(1).liveness.claim(one, asLeaderEpoch(at))

@@ -1,4 +1,4 @@
-// A node of a simulated cluster that has nothing but a transport, and remembers what it heard.
+// A simulated node that runs only a transport and records its events.
 
 import { assert } from '../../../base/assert.ts'
 import { asNodeId, type NodeId } from '../../../base/brand.ts'
@@ -46,7 +46,7 @@ export class SimNode {
     return `b${this.nodeId}.${this.#boots}`
   }
 
-  /** A new process. */
+  /** Starts a new process for this node. */
   async start(changes: Partial<TransportOptions> = {}): Promise<void> {
     this.#boots += 1
     this.heard.length = 0
@@ -56,7 +56,7 @@ export class SimNode {
     this.#transport = await this.#simulation.settle(Transport.open({ ...this.options(env), ...changes }))
   }
 
-  /** Set before the start. */
+  /** Must be set before `start`. */
   onClient: TransportOptions['handlers']['onClient']
 
   options(env: Env): TransportOptions {
@@ -97,13 +97,13 @@ export class SimNode {
     return this.transport.send(asNodeId(to), lane, [Uint8Array.from(bytes)])
   }
 
-  /** First bytes of what came on a lane. */
+  /** The first byte of each frame received on the lane. */
   heads(lane: Lane): number[] {
     return this.received.filter((frame) => frame.lane === lane).map(({ bytes }) => bytes[0] ?? -1)
   }
 }
 
-/** Nodes 1 to `count`, started, and all up to each other with both lanes. */
+/** Starts nodes 1 to `count`, and waits until all are connected to each other on both lanes. */
 export async function startCluster(simulation: Simulation, count: number): Promise<SimNode[]> {
   const ids = Array.from({ length: count }, (_, i) => i + 1)
   const nodes = ids.map((id) => new SimNode(simulation, id, ids))

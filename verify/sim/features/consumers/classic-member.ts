@@ -16,7 +16,7 @@ import { EXPELLED, GROUP, type GroupLedger, Member, TOPIC } from './member.ts'
 
 export interface ClassicOptions {
   readonly isCooperative: boolean
-  /** Stands for the member's metadata refresh. */
+  /** Returns the topic's partition count, in place of a metadata refresh. */
   readonly partitions: () => number
 }
 
@@ -119,7 +119,7 @@ export class ClassicMember extends Member {
     await this.commit()
   }
 
-  /** By ranges. A partition that another member still owns is given to nobody; that member revokes it and joins again. */
+  /** Assigns by ranges. A partition that another member still owns stays unassigned until that member revokes it and rejoins. */
   #assign(members: Joined['members']): { memberId: string; assignment: Uint8Array }[] {
     const claims = members.map(({ memberId, metadata }) => {
       const { ownedPartitions } = decodeVersioned(consumerProtocolSubscription, metadata).value

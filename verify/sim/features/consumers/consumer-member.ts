@@ -12,7 +12,7 @@ export class ConsumerMember extends Member {
   readonly #serverAssignor = this.client.chance.pick(['uniform', 'range', ''])
   #topicId = ''
   #target: readonly number[] = []
-  /** What the coordinator has been told is owned. Undefined: the next heartbeat repeats everything, as after any failure. */
+  /** The owned partitions as last reported to the coordinator. Undefined makes the next heartbeat a full one, as after any failure. */
   #reported: string | undefined
   #revokeAtMs = 0
 
@@ -77,7 +77,7 @@ export class ConsumerMember extends Member {
     })
   }
 
-  /** The instance id's last holder has not left yet, or the cluster is still being upgraded. */
+  /** Whether the error is expected: the instance id's previous holder has not left yet, or the cluster is still being upgraded. */
   #mayBeRefused(outcome: string): boolean {
     if (outcome === 'UNRELEASED_INSTANCE_ID') return this.instanceId !== null
     return outcome === 'UNSUPPORTED_VERSION' && this.client.world.plan.builds !== undefined

@@ -50,7 +50,7 @@ class ConsumerWorkload implements FeatureRun {
   readonly #world: World
   readonly #chance: Prng
   readonly #ledger: GroupLedger = { tenures: [], commits: [] }
-  /** By slot. */
+  /** The live members, by slot. */
   readonly #members = new Map<number, Member>()
   readonly #rollout: readonly Protocol[]
   readonly #isCooperative: boolean
@@ -116,7 +116,7 @@ class ConsumerWorkload implements FeatureRun {
     return this.#rollout[Math.min(step, this.#rollout.length - 1)]!
   }
 
-  /** Starts a member, and the next one whenever that has ended. */
+  /** Starts a member in the slot, and replaces it whenever it exits. */
   #fill(slot: number, instanceId: string | null): void {
     const world = this.#world
     const protocol = this.#protocol

@@ -1,4 +1,4 @@
-// What the members of both consumer protocols do with their partitions: they commit offsets, which proves their tenures.
+// The base of both consumer protocols' members. They commit offsets for their partitions, which proves their ownership (`Tenure`).
 
 import { offsetCommit } from '../../../../src/protocol/messages/offset-commit.ts'
 import type { Client, Outcome } from '../../client/client.ts'
@@ -24,7 +24,7 @@ export const EXPELLED: ReadonlySet<Outcome> = new Set([
 export abstract class Member {
   readonly client: Client
   readonly owned = new Map<number, Tenure>()
-  /** When the last heartbeat was sent that found nothing to change; -1 after any other. */
+  /** The send time of the last heartbeat if it changed nothing, and -1 otherwise. */
   settledMs = -1
   protected readonly instanceId: string | null
   protected memberId = ''
@@ -38,11 +38,11 @@ export abstract class Member {
     this.instanceId = instanceId
   }
 
-  /** One heartbeat, and what follows from it. */
+  /** Sends one heartbeat and acts on the response. */
   abstract step(): Promise<void>
   abstract leave(): Promise<void>
 
-  /** Proves the tenures of the owned partitions, if the coordinator accepts it. */
+  /** Commits offsets for the owned partitions. If the coordinator accepts them, that proves the member's tenures. */
   async commit(): Promise<void> {
     if (this.owned.size === 0) return
     const { world } = this.client
@@ -80,7 +80,7 @@ export abstract class Member {
     }
   }
 
-  /** From now on the member owns exactly these. */
+  /** Replaces the set of partitions that the member owns. */
   protected own(partitions: readonly number[]): void {
     const { client, owned } = this
     const before = [...owned.keys()].join()

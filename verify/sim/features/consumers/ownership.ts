@@ -1,6 +1,7 @@
-// Who owned which partition when. A member may believe that it owns a partition long after it was fenced, so belief is not enough: a
-// tenure lasts from the receipt of the assignment to the sending of the member's last successful OffsetCommit for the partition. That
-// commit went through the coordinator's log, so the member had been neither fenced nor relieved when it sent it.
+// Tracks which member owned which partition when. A member may believe that it owns a partition long after it was fenced, so a tenure
+// only lasts from the receipt of the assignment to the sending of the member's last successful OffsetCommit for the partition. That
+// commit went through the coordinator's log, so at that time the member had not been fenced and the partition had not been
+// reassigned.
 
 import type { Problem } from '../../world/problems.ts'
 
@@ -8,7 +9,7 @@ export interface Tenure {
   readonly member: string
   readonly partition: number
   readonly fromMs: number
-  /** -1: no commit has succeeded. */
+  /** The send time of the last successful commit, or -1 if none has succeeded. */
   provenMs: number
 }
 
@@ -39,7 +40,7 @@ function describe({ member, fromMs, provenMs }: Tenure): string {
   return `${member} from ${fromMs.toFixed(1)} to ${provenMs.toFixed(1)} ms`
 }
 
-/** An offset that was fetched at `sentMs` must not have been replaced by a commit that was confirmed before. */
+/** Checks that an offset fetched at `sentMs` had not been overwritten by a commit that was confirmed before then. */
 export function checkFetchedOffset(commits: readonly Commit[], { partition, offset, sentMs }: Commit): Problem[] {
   const ofPartition = commits.filter((commit) => commit.partition === partition)
   const source = ofPartition.find((commit) => commit.offset === offset)

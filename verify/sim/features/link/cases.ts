@@ -173,7 +173,7 @@ test('a fenced generation writes nothing, and its link takes over when the other
   assert.deepEqual(await settle(dumpLog(to, A)), await settle(dumpLog(from, A)))
 })
 
-test('configs are followed, an own topic is left alone, and a deleted copy is made again', async () => {
+test('configs are synced, a local topic is left alone, and a deleted copy is re-created', async () => {
   const { pair, from, to, settle, write, pass } = await started({ 'retention.ms': '99999999' })
   await pair.source.create('own')
   await pair.destination.create('own')
@@ -195,7 +195,7 @@ test('configs are followed, an own topic is left alone, and a deleted copy is ma
   assert.deepEqual((await settle(promote(pair.process()))).notLinked, ['own'])
 })
 
-test('a link refuses its own cluster, and one below the feature level', async () => {
+test('a link refuses its own cluster, and a destination below the feature level', async () => {
   const { pair, from, to, settle } = await started()
   await assert.rejects(settle(pair.link({ destination: from }).ended), /same cluster/)
   const old = SimCluster.off({ simulation: pair.source.simulation, hostPrefix: 'old' })
@@ -236,7 +236,7 @@ test('a linked topic is tiered', async () => {
   assert.deepEqual(await settle(dumpLog(to, A)), await settle(dumpLog(from, A)))
 })
 
-test('a promotion names a re-created topic that no link has seen, beside one that has stopped', async () => {
+test('a promotion reports a re-created topic that no link has seen, as well as one that has stopped', async () => {
   const { pair, from, settle } = await started()
   await pair.source.create('b')
   for (const topic of ['a', 'b']) {
@@ -264,7 +264,7 @@ test('an interrupted first copy counts its lag from the creation of the link', a
   assert.equal((await pair.stateOf('a')).partitions.get(0)?.mayLackTombstones, true)
 })
 
-test('members here that keep their group from getting its offsets hold back the promotion', async () => {
+test("destination members that block their group's offset sync hold back the promotion", async () => {
   const { pair, from, to, settle, write } = await started()
   await pair.destination.create('own')
   const member = new GroupConsumer(to, { groupId: 'g', topics: ['own'] })

@@ -84,7 +84,7 @@ export function isPrefix(copy: LogDump, original: LogDump): boolean {
   return copy.end <= original.end && isDeepStrictEqual(copy.records.filter(shared), original.records.filter(shared))
 }
 
-/** After a failover, the log is a prefix of the source's followed by abort markers, and has not grown since it was sealed. */
+/** Checks that after a failover the log is a prefix of the source's plus abort markers, and has not grown since it was sealed. */
 export async function checkFailedOver(
   pair: LinkedPair,
   place: TopicPartition,
@@ -110,7 +110,7 @@ export async function checkFailedOver(
   if (leaked !== undefined) fail(`offset ${leaked.offset} is committed, but the source aborted it`)
 }
 
-/** A producer with the id and sequence of a copied batch is stored once, also if it retries after a crash. */
+/** Checks that a new batch with the producer id and sequence of a copied one is stored exactly once, even if retried after a crash. */
 export async function checkSharedProducerId(pair: LinkedPair): Promise<void> {
   const value = 'of the destination'
   for (let attempt = 0; attempt < 2; attempt++) {

@@ -113,7 +113,7 @@ async function expectRefusal(pair: LinkedPair, beforeRelease = () => Promise.res
   options.host.kill()
 }
 
-/** Repeats the command as an operator would. In the first runs, it or a node dies at one of its first `steps` requests. */
+/** Repeats the command as an operator would. In the first runs, the command or a node dies at one of the first `steps` requests. */
 async function runUntilDone(
   pair: LinkedPair,
   command: (options: PromoteOptions) => Promise<Promotion>,
@@ -140,7 +140,7 @@ async function runUntilDone(
   }
 }
 
-/** The source loses records that were copied, and gets others. The partition must stop, and keep exactly what it had. */
+/** The source loses records that were already copied, and appends others. The copy must stop, and keep exactly what it had. */
 async function replaceHistory(pair: LinkedPair, workload: Workload, lose: () => Promise<void>): Promise<void> {
   const { from, to, chance } = pair
   await workload.write(PLAIN, 2)
@@ -170,7 +170,7 @@ async function replaceHistory(pair: LinkedPair, workload: Workload, lose: () => 
   }
 }
 
-/** Returns what replaces the host's disk by its present contents. */
+/** Snapshots the host's disk, and returns a function that restores the snapshot. */
 function copyDisk(pair: LinkedPair, host: SimHost): () => void {
   const contents = Array.from(host.files.files(), ({ path, file }) => {
     const bytes = new Uint8Array(file.bytes)

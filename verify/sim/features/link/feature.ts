@@ -39,7 +39,7 @@ export const link: Feature = {
     const stage = (work: () => Promise<unknown>) => () =>
       world.stage(guarded(pair.untilServing().then(work)), plan.ending, ENDING_MS_MAX)
     world.featureFaults += faults.length
-    // Only the longer timeline and the endings of a source of its own reach these.
+    // These counters are reached only with a separate source cluster, which has a longer timeline and more endings.
     if (!world.hasCluster) for (const name of ['offsets missed', 'partitions stopped']) world.count(name, 0)
     return {
       setUp() {

@@ -28,7 +28,7 @@ const CONFIG = {
   'log.retention.check.interval.ms': '1000',
 }
 
-/** A message for the operator, where any other error is a defect. */
+/** Whether the error is an operational one, meant for the operator. Any other error is a bug. */
 export const isExpected = (error: unknown): boolean =>
   [KafkaError, RequestError, ClientError, LinkError].some((type) => error instanceof type)
 
@@ -71,7 +71,7 @@ export class LinkedPair {
     this.world.report({ name, where, text })
   }
 
-  /** Starts, and from then on restarts, the nodes and the link. */
+  /** Starts the nodes and the link, and from then on restarts them whenever they die. */
   supervise(): void {
     for (const cluster of this.#sideClusters) cluster.supervise()
     if (this.#links.length === 0 && this.world.nowMs >= this.#linkDueMs) this.#startLink()
@@ -104,7 +104,7 @@ export class LinkedPair {
     else await this.#isolate(cluster, forMs)
   }
 
-  /** A new process. `strike` is called while its `step`th request to the destination is in flight. */
+  /** Starts a new process. `strike` is called while its `step`th request to the destination is in flight. */
   process(step: number, strike: () => void): PromoteOptions & { readonly host: SimHost } {
     const host = this.world.simulation.host(`link-${++this.#processes}`)
     const env = host.boot()
@@ -121,7 +121,7 @@ export class LinkedPair {
     return { ...linkOptions(env, source, destination), includesTopic: this.includesTopic, includesGroup, host }
   }
 
-  /** The copies of tiered topics are tiered too. */
+  /** Adds a side cluster. It gets tiered storage if the seed has it, because copies of tiered topics are tiered too. */
   #addCluster(hostPrefix: string, nodes: number): SideCluster {
     const { tiering } = this.world.plan
     const cluster = new SideCluster(this.world, {
@@ -143,7 +143,7 @@ export class LinkedPair {
       .catch((error: unknown) => this.report('client-failed', 'the link', textOf(error)))
   }
 
-  /** Another link takes over, and the frozen one wakes up with its old generation. */
+  /** Pauses the link so that another takes over, and then resumes it with its stale generation. */
   async #freezeLink(forMs: number): Promise<void> {
     const frozen = this.#links.pop()
     frozen?.pause()
@@ -152,7 +152,7 @@ export class LinkedPair {
     if (frozen !== undefined) this.#links.push(frozen)
   }
 
-  /** Clients still reach the node, which does not know that it was replaced. */
+  /** Isolates a node from its peers. Clients still reach it, and it does not know that it was replaced. */
   async #isolate(cluster: ClusterHandle, forMs: number): Promise<void> {
     const { network } = this.world.simulation
     const names = cluster.ids.map((id) => cluster.host(id).name)

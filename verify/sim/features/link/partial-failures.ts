@@ -104,7 +104,7 @@ for (const side of ['source', 'destination'] as const) {
 }
 
 for (const error of ['KAFKA_STORAGE_ERROR', 'INVALID_RECORD'] as const) {
-  test(`a partition whose writes fail with ${error} is named, and holds back no other`, async (t) => {
+  test(`a partition whose writes fail with ${error} is reported, and blocks no other`, async (t) => {
     const { pair, from, settle, pass, endHere, stopped, writeMegabytes } = await started()
     pair.link()
     await pass(3_000)
@@ -145,7 +145,7 @@ test('records that wait for an unwritable partition are discarded beyond their l
   assert.deepEqual([await endHere(A), await stopped('a'), (await pair.stateOf('a')).generation], [3, null, 2])
 })
 
-test('a partition, a config and a group that are refused are named, and hold back no other', async () => {
+test('a rejected partition, config and group are reported, and block no others', async () => {
   const { pair, from, to, settle, pass, endHere, stopped } = await started()
   await pair.source.create('c')
   for (const group of ['g', 'stuck']) await settle(commitAt(from, group, B, 1))
@@ -212,7 +212,7 @@ test('a topic that the user may not write fails the check, and holds back neithe
   assert.equal((await settle(failover(pair.process()))).promoted.length, 1)
 })
 
-test('below the feature level of reports, a link copies and stores none', async () => {
+test('below the feature level that adds reports, a link copies records but stores no report', async () => {
   const { pair, settle, pass } = await started()
   const old = SimCluster.off({ simulation: pair.source.simulation, hostPrefix: 'old' })
   old.levels.set(3, { min: Level.FIRST, max: Level.LINK })
@@ -223,7 +223,7 @@ test('below the feature level of reports, a link copies and stores none', async 
   assert.deepEqual([run.progress.copiedRecords, (await settle(readLinkStates(destination))).reports], [2, []])
 })
 
-test('verify names a partition whose leader is unreachable, and compares the others', async () => {
+test('verify reports a partition whose leader is unreachable, and compares the others', async () => {
   const pair = await LinkedClusters.start({ nodes: 3 })
   const { source, from, settle } = pair
   const { clusterId, controllerId } = await settle(from.refresh([]))

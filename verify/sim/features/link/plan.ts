@@ -5,7 +5,7 @@ import type { Prng } from '../../../../src/env/sim/prng.ts'
 export const PLAIN = { topic: 'plain', partition: 0 }
 export const TRIMMED = { topic: 'trimmed', partition: 0 }
 export const COMPACTED = { topic: 'compacted', partition: 0 }
-/** It is created, and grows, while the link runs. */
+/** A topic that is created, and gains partitions, while the link runs. */
 export const ADDED_TOPIC = 'added'
 export const TOPICS = [PLAIN.topic, TRIMMED.topic, COMPACTED.topic, ADDED_TOPIC]
 export const GROUP = 'copiers'
@@ -27,7 +27,7 @@ const FAULTS = [
 
 export interface LinkConditions {
   readonly ending?: (typeof ENDINGS)[number]
-  /** False: the link sees no topic ids and fetches by name, as from an old Kafka. */
+  /** If false, the link sees no topic ids and fetches by name, as from an old Kafka. */
   readonly hasTopicIds?: boolean
 }
 
@@ -39,7 +39,7 @@ export interface LinkFault {
 }
 
 export interface LinkPlan extends Required<LinkConditions> {
-  /** 0: the source is the main cluster. */
+  /** The size of the source cluster, or 0 if the source is the main cluster. */
   readonly sourceNodes: number
   readonly destinationNodes: number
   readonly bytesPerSecondMax: number | undefined
@@ -52,7 +52,7 @@ export function planLink(chance: Prng, nodes: number | undefined, given: LinkCon
   return {
     ending,
     hasTopicIds,
-    // The truncation puts back an old copy of the only disk.
+    // The `truncate` ending restores an old copy of the disk, so it needs a single node.
     sourceNodes: ending === 'truncate' ? 1 : (nodes ?? chance.pick([1, 3])),
     destinationNodes: nodes ?? chance.pick([1, 3, 3]),
     bytesPerSecondMax: chance.chance(0.3) ? 8_000 : undefined,

@@ -1,4 +1,5 @@
-// The source's clients: plain and transactional producers, a group that commits and rewinds, and an operator who trims and adds.
+// The source's clients: plain and transactional producers, a group that commits and rewinds, and an operator who deletes records and
+// adds topics and partitions.
 
 import { createTopic, deleteRecordsBefore, growTopic } from '../../../../src/client/admin/topics.ts'
 import { findOffsets, type TopicPartition } from '../../../../src/client/partition-offsets.ts'
@@ -52,7 +53,7 @@ export class Workload {
     for (const id of WRITERS) this.#transactRepeatedly(id)
   }
 
-  /** Leaves no transaction open. */
+  /** Stops the clients, and ends any open transactions. */
   async stop(): Promise<void> {
     if (this.#isStopped) return
     this.#isStopped = true
@@ -85,7 +86,7 @@ export class Workload {
     return Math.max(0, end!.offset - this.#pair.chance.below(4))
   }
 
-  /** The source's log is the reference, so it does not matter which operations fail. */
+  /** Repeats the operation until the workload stops. Failures are ignored, because the source's log is the reference. */
   #repeat(pauseMsMax: number, operation: () => Promise<unknown>): void {
     const pair = this.#pair
     const pauseMs = (): number => pair.chance.below(pauseMsMax) * pair.world.plan.leisure

@@ -23,7 +23,7 @@ import type { ProblemName } from '../../world/problems.ts'
 import { replace, replaceGetter } from '../../world/replace.ts'
 
 export interface MembershipBug extends Bug {
-  /** The finding that must show it. */
+  /** The problem that must be reported for this bug. */
   readonly foundAs: ProblemName
 }
 
@@ -33,7 +33,7 @@ const together =
     for (const one of undo) one()
   }
 
-/** A winner begins its epoch with other voters than it should. `ended`: the configuration that its log ends with. */
+/** Makes an election winner begin its epoch with the wrong voters. `ended` is the last configuration in its log. */
 function beginsWith(choose: (ended: VoterSet, planned: VoterSet) => VoterSet): () => void {
   let ended: VoterSet | undefined
   // `votersOfNewEpoch` is called in the step that has just counted the votes.

@@ -11,7 +11,7 @@ import { isSame, type Sets, sorted, textOfSets } from './voter-history.ts'
 
 type Replicas = readonly { readonly node: number; readonly group: ObservedGroup }[]
 
-/** What has not settled; undefined: everything has. */
+/** Describes what has not converged yet, or returns undefined if everything has. */
 export function unsettled(world: World): string | undefined {
   const image = world.invariants.image!
   const { nodes } = world.cluster
@@ -32,7 +32,7 @@ export function unsettled(world: World): string | undefined {
   return undefined
 }
 
-/** The metadata group is missing while its founders vote. */
+/** Returns each group's voters as the metadata records them. The metadata group is omitted while its founders are the voters. */
 function recordedVoters(image: MetadataImage): Map<LogId, Sets> {
   const recorded = new Map<LogId, Sets>()
   for (const { id, partitions } of image.topics.values()) {
@@ -65,7 +65,7 @@ function unsettledGroup(replicas: Replicas, holders: Sets, voters: Sets | undefi
   return undefined
 }
 
-/** Each machine is admitted once, under its own number. */
+/** Checks that each machine was admitted once, with its machine number as its node id. */
 export function checkMembers(world: World): void {
   const { image } = world.invariants
   for (const { nodeId, raft } of image?.members.values() ?? []) {

@@ -1,4 +1,5 @@
-// A replica is deleted only on proof (law R7): a committed epoch without it, which the controller has recorded and its log has not passed.
+// Checks that a replica is deleted only with proof (law R7): a committed epoch that excludes it, which the controller has recorded
+// and which the replica's log has not passed.
 
 import type { LogId } from '../../../../src/base/brand.ts'
 import { groupOf } from '../../../../src/controller/reassignment/groups.ts'
@@ -11,7 +12,7 @@ import { isMember } from './voter-history.ts'
 import { METADATA_LOG_ID } from '../../../../src/controller/metadata/metadata-image.ts'
 import { tieredPartitionOf } from '../../../../src/tiering/object-names.ts'
 
-/** Returns what ends the watch. */
+/** Starts the checks, and returns the functions that stop them. */
 export function watchDeletions(world: World, watch: QuorumWatch): (() => void)[] {
   const check = (node: number, id: LogId): void => {
     const { invariants } = world

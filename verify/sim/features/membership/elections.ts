@@ -11,7 +11,10 @@ const ELECTION_MS_MAX = 1_000
 const LOOK_MS = 10
 const TOPIC = 'spread'
 
-/** `whose`: 0 for the controller, otherwise the leader of partition `whose - 1`. A pause closes no connection, so only silence shows it. */
+/**
+ * `whose` is 0 for the controller, and otherwise the leader of partition `whose - 1`. A pause closes no connection, so only a timeout
+ * detects it.
+ */
 const FAILURES = [
   { how: 'killed', whose: 0 },
   { how: 'killed', whose: 7 },

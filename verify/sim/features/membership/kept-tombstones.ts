@@ -5,9 +5,9 @@ import type { RaftGroup } from '../../../../src/replication/group/group.ts'
 import { replace } from '../../world/replace.ts'
 import type { World } from '../../world/world.ts'
 
-/** Compares each leader's bound for compaction with its learners, at every step. Returns what ends the watch. */
+/** Compares each leader's compaction bound with its learners' progress, at every step. Returns a function that stops the checks. */
 export function watchKeptTombstones(world: World): () => void {
-  // By directory id. Those of side clusters are among them, with the same node ids.
+  // Keyed by directory id, because the nodes of side clusters are included and reuse the same node ids.
   const hosts = new Map<string, RaftLogHost>()
   world.invariants.watches.push({
     stepped(node, { id, raft }) {

@@ -29,7 +29,7 @@ const LEVEL = Level.MEMBERSHIP
 export class Operator {
   readonly world: World
   readonly chance: Prng
-  /** For the report, if it never happens. */
+  /** What the operator is waiting for, which is reported if it never happens. */
   waitsFor = ''
 
   constructor(world: World) {
@@ -49,7 +49,7 @@ export class Operator {
     await this.world.until(holds)
   }
 
-  /** An upgraded cluster reaches the level some time after its last node. */
+  /** Waits for the feature level of membership changes. An upgraded cluster reaches it some time after its last node's upgrade. */
   awaitLevel(): Promise<void> {
     return this.until('the feature level', () => {
       const { image } = this.world.invariants
@@ -92,7 +92,7 @@ export class Operator {
     return node
   }
 
-  /** Resolves once the node is removed. It is switched off at once, or left to notice. */
+  /** Resolves once the node is removed. The node is either switched off at once, or left running to notice its removal. */
   async remove(node: SimNode): Promise<void> {
     const { world, chance } = this
     const nodeId = asNodeId(node.id)
@@ -126,7 +126,7 @@ export class Operator {
     this.world.count('failed mounts')
   }
 
-  /** Likewise for the only founder, which has no `--join`. It relies on being dialled, so no other fault may be active. */
+  /** Like `failMount`, for the only founder, which has no `--join`. It relies on being dialled, so no other fault may be active. */
   async failFounderMount(): Promise<void> {
     const { world } = this
     const founder = world.cluster.machines[0]!
@@ -196,7 +196,7 @@ export class Operator {
     while (!(await this.command(what, run))) await this.world.sleep(RETRY_MS)
   }
 
-  /** One attempt. False: it was refused, or its outcome is unknown. */
+  /** Sends the command once. Returns false if it was rejected, or if its outcome is unknown. */
   async command(what: string, run: Command): Promise<boolean> {
     const { world } = this
     const up = world.cluster.nodes.filter((node) => node.isUp && !node.runsRelease && !node.isRemoved())

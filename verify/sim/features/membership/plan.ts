@@ -29,7 +29,7 @@ const MACHINES = {
 export type Scenario = keyof typeof MACHINES
 export const SCENARIOS = Object.keys(MACHINES) as Scenario[]
 
-/** The steps of a move. Each is reached on a node, which an aimed fault then strikes. */
+/** The steps of a reassignment. An aimed fault can hit the node on which a step is reached. */
 export const MOVE_STEPS = [
   'learner created',
   'learner caught up',
@@ -43,9 +43,9 @@ export const MOVE_STEPS = [
 export type MoveStep = (typeof MOVE_STEPS)[number]
 
 const DAMAGES_FROM = 4_000
-/** A copy then takes up to a second, so that faults, compaction and cancellations meet it. */
+/** With this throttle a copy takes up to a second, so that it overlaps with faults, compaction and cancellations. */
 const THROTTLE_CONFIGS = { 'chronik.reassignment.max.bytes.per.second': '40000' }
-/** Markers go within a second, so that a replica that was down needs a log reset. */
+/** Markers are compacted away within a second, so that a replica that was down needs a log reset. */
 const EAGER_CLEANER_CONFIGS = {
   'log.roll.ms': '200',
   'log.cleaner.backoff.ms': '200',

@@ -11,7 +11,7 @@ import type { World } from '../../world/world.ts'
 import type { MoveStep } from './plan.ts'
 import { hasQuorum, isMember, isSame, sorted, textOfSets, VoterHistory } from './voter-history.ts'
 
-/** One node's replica of one group. What it has promised outlives its process and its deletion. */
+/** What is known about one node's replica of one group. Its votes and acknowledgements outlive its process and its deletion. */
 interface ReplicaFacts {
   readonly node: number
   group: ObservedGroup
@@ -24,7 +24,7 @@ interface ReplicaFacts {
   logStart: number
   /** Its last acknowledgement in each term. */
   readonly acks: Map<number, { readonly durable: Position; readonly round: number }>
-  /** For whom it voted in each term. */
+  /** The candidate that it voted for in each term. */
   readonly votes: Map<number, number>
 }
 
@@ -50,12 +50,12 @@ export class QuorumWatch implements ReplicaWatch {
     return this.#groups.get(id)?.history
   }
 
-  /** Of a node's latest replica. */
+  /** Returns the log end of the node's latest replica of the group. */
   endOf(id: LogId, node: number): Position {
     return this.#groups.get(id)?.replicas.get(node)?.end ?? NOTHING
   }
 
-  /** The leader of `epoch` has confirmed a DeleteRecords. Without a majority of each set, the records could come back. */
+  /** Called when the leader of `epoch` confirms a DeleteRecords. A majority of each voter set must have it, or the records could return. */
   logStartConfirmed(group: ObservedGroup, epoch: number, offset: number): void {
     const facts = this.#groups.get(group.id)
     const leader = [...(facts?.replicas.values() ?? [])].find((one) => one.group === group)
@@ -70,7 +70,7 @@ export class QuorumWatch implements ReplicaWatch {
 
   stepped(node: number, group: ObservedGroup): void {
     const { raft } = group
-    // The released build.
+    // Older released builds have no voter sets.
     if (!(raft.voters as Partial<VoterSet> | undefined)?.sets) return
     const facts = this.#factsOf(group)
     const replica = this.#replicaOf(facts, node, group)
@@ -142,7 +142,7 @@ export class QuorumWatch implements ReplicaWatch {
     return replica
   }
 
-  /** The winner needs a majority of each set of its last configuration, and may begin only certain successors of that. */
+  /** Checks that the winner has a majority of each set of its last configuration, and begins a permitted successor of it. */
   #elected(facts: GroupFacts, leader: ReplicaFacts): void {
     const { history, replicas } = facts
     const { node, end: parent } = leader
@@ -220,7 +220,7 @@ export class QuorumWatch implements ReplicaWatch {
     this.#reach(sets.length > 1 ? 'joint epoch committed' : 'final epoch committed', leader)
   }
 
-  /** A replica that lost its log to a reset, a deletion or damage must not help to elect a log without what it had held. */
+  /** Checks that a replica whose log was reset, deleted or damaged cannot help elect a leader that lacks what the replica once held. */
   #checkFloor({ history }: GroupFacts, replica: ReplicaFacts): void {
     const { raft, stored } = replica.group
     if (raft.suspect) {

@@ -1,4 +1,4 @@
-// The operator's part in each scenario. Changes of members go on after the faults have ended, and must then finish.
+// The operator's actions in each scenario. Membership changes continue after the faults have ended, and must then finish.
 
 import { asNodeId } from '../../../../src/base/brand.ts'
 import { killNewReplica } from './new-replica-dies.ts'
@@ -6,7 +6,7 @@ import type { Operator } from './operator.ts'
 import type { Scenario } from './plan.ts'
 import type { QuorumWatch } from './quorum-watch.ts'
 
-/** While damage or a permanent death may strike, fewer replicas could lose data or wait for ever. */
+/** The minimum replication factor while damage or a permanent node loss is possible. Fewer replicas could lose data or stall forever. */
 const SAFE_FACTOR = 3
 
 export const SCENARIO_PLAYS: Readonly<Record<Scenario, (operator: Operator, watch: QuorumWatch) => Promise<unknown>>> =

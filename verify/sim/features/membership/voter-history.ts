@@ -9,7 +9,7 @@ export type Sets = readonly (readonly number[])[]
 
 export interface EpochFacts {
   readonly sets: Sets
-  /** The end of its leader's log before the epoch start. */
+  /** The end of the leader's log just before this epoch began. */
   readonly parent: Position
   readonly start: Position
 }
@@ -33,7 +33,7 @@ export class VoterHistory {
     this.initial = initial
   }
 
-  /** Epochs that the released build began are not recorded; they have the initial voters, as the empty log has. */
+  /** Returns the epoch's voter sets. The empty log, and unrecorded epochs that the released build began, have the initial voters. */
   setsOf(epoch: number): Sets {
     return this.epochs.get(epoch)?.sets ?? this.initial
   }
@@ -43,7 +43,7 @@ export class VoterHistory {
     this.hasChanged ||= !isSame(facts.sets, this.initial)
   }
 
-  /** The recorded epochs of a log that ends in this one, the last first. */
+  /** Yields the recorded epochs of a log that ends in `epoch`, newest first. */
   *lineage(epoch: number): Iterable<EpochFacts> {
     for (let at = this.epochs.get(epoch); at !== undefined; at = this.epochs.get(at.parent.epoch)) {
       yield at

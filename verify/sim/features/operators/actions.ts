@@ -1,4 +1,4 @@
-// What an operator does to the topics of a cluster: create, trim, change retention and tiering, and try things out on a clone.
+// An operator's actions on topics: create, delete records, change retention and tiering, and experiment on a clone of the cluster.
 
 import { alterConfig } from '../../../../src/client/admin/configs.ts'
 import { createTopic, deleteRecordsBefore, deleteTopic } from '../../../../src/client/admin/topics.ts'
@@ -17,7 +17,7 @@ export interface Target {
   readonly topic: SiteTopic
 }
 
-/** Tries until the topic exists. */
+/** Creates the topic, retrying until it exists. */
 export async function addTopic(deployment: Deployment, site: Site, plan: TopicPlan): Promise<void> {
   const { name, partitions, configs } = plan
   const replicationFactor = Math.min(3, site.options.nodes)
@@ -56,7 +56,7 @@ export async function setRetention(target: Target, chance: Prng): Promise<void> 
   if (await alter(target, configs)) acknowledged(deployment.nowMs)
 }
 
-/** None of these changes allows a record to be deleted. */
+/** Changes the topic's tiering configs. None of these changes allows a record to be deleted. */
 export async function setTiering(target: Target, chance: Prng): Promise<void> {
   const suspended = {
     'remote.storage.enable': 'true',
@@ -68,7 +68,7 @@ export async function setTiering(target: Target, chance: Prng): Promise<void> {
   await alter(target, chance.chance(0.3) ? suspended : uploading)
 }
 
-/** A staging copy or a drill: nothing that is done to the clone may harm the original. */
+/** Runs a clone of the cluster, as for staging or a drill. Nothing that is done to the clone may harm the original. */
 export async function runClone({ deployment, site, topic }: Target, chance: Prng): Promise<void> {
   const clone = deployment.addSite({ ...site.options, name: 'clone', hostPrefix: 'clone', mayRefuse: true })
   const level = chance.pick(['files', 'blocks'] as const)
@@ -101,7 +101,7 @@ function isUndisturbed({ plan, world: { nowMs } }: Deployment): boolean {
   return plan.scenario !== 'rebuild' && !plan.steps.some((step) => isFault(step) && isNear(step))
 }
 
-/** Whether the bucket gets two more lease markers of the site soon: the first may have been committed before the copy. */
+/** Whether the site soon writes two more lease markers. Two are needed because the first may have been committed before the copy. */
 async function renewsTwice(deployment: Deployment, site: Site): Promise<boolean> {
   const seen = new Set(leaseMarkers(deployment, site))
   const wanted = seen.size + 2
@@ -129,7 +129,7 @@ function alter(
   )
 }
 
-/** True: it was acknowledged. */
+/** Runs an admin command, and returns true if it was acknowledged. */
 async function administer(
   deployment: Deployment,
   site: Site,
@@ -137,7 +137,7 @@ async function administer(
   body: (client: Cluster) => Promise<unknown>,
 ): Promise<boolean> {
   const command = deployment.command('admin', site, body)
-  // It must not reach the cluster that replaces this one.
+  // The command must not reach the cluster that replaces this one.
   site.onDestroyed(() => command.kill())
   const outcome = await command.outcome
   deployment.world.note(`${what} in ${site.name}: ${describeOutcome(outcome)}`)

@@ -13,7 +13,7 @@ import { describeOutcome, type Deployment, type Outcome } from './deployment.ts'
 
 const decoder = new TextDecoder()
 const LIMITS = { fetchWaitMs: 500, fetchBytesMin: 1, fetchBytesMax: 1e6, partitionBytesMax: 1e6 }
-/** A read fails after so many fetches in a row without a record. */
+/** A read fails after this many consecutive empty fetches. */
 const EMPTY_FETCHES_MAX = 4
 /** After the last fault, a partition must be readable within this time. */
 const READABLE_WITHIN_MS = 30_000
@@ -30,7 +30,7 @@ export async function auditContinuously(deployment: Deployment): Promise<void> {
   }
 }
 
-/** Every partition of every live cluster must be readable to its end. */
+/** Checks that every partition of every live cluster is readable to its end. */
 export async function auditEverything(deployment: Deployment): Promise<void> {
   const insist = async (site: Site, topic: SiteTopic, partition: number): Promise<void> => {
     const deadlineMs = deployment.nowMs + READABLE_WITHIN_MS
@@ -53,7 +53,7 @@ export async function auditEverything(deployment: Deployment): Promise<void> {
   )
 }
 
-/** A fenced cluster loses nothing, but its disks fill up. */
+/** Reports live clusters that are fenced from the bucket. Such a cluster loses no data, but its disks fill up. */
 export async function auditFences(deployment: Deployment): Promise<void> {
   for (const site of deployment.liveSites) {
     await deployment.until(() => site.cluster.isServing)
@@ -72,7 +72,7 @@ function audit(
   return deployment.command('consumer', site, async (client) => {
     const upToMs = deployment.nowMs
     const values = await readPartition(client, name, partition)
-    // Its successor at the same addresses may have answered.
+    // The cluster is gone, so the response may have come from its successor at the same addresses.
     if (site.endedMs !== undefined) return
     const missing = ledger.missing(partition, values, { upToMs, atMs: deployment.nowMs })
     if (missing.length === 0) return

@@ -15,7 +15,7 @@ import type { Site } from './site.ts'
 import { type Command, describeOutcome, type Deployment } from './deployment.ts'
 
 export const BACKUP_NAME = 'nightly'
-/** Of the backups in the bucket, which they share with tiered storage. */
+/** The key prefix of the backups, which share the bucket with tiered storage. */
 const PREFIX = 'copies/'
 
 export const backupStoreOptions = (deployment: Deployment) => ({
@@ -24,11 +24,11 @@ export const backupStoreOptions = (deployment: Deployment) => ({
 })
 
 export class BackupJob {
-  /** The cluster that answers at its addresses. */
+  /** The cluster that currently serves at the job's bootstrap addresses. */
   site: Site
-  /** Runs that have ended, in whatever way. */
+  /** The number of runs that have ended, successfully or not. */
   runs = 0
-  /** How the last one ended. */
+  /** The outcome of the last run. */
   last = 'none has ended'
   readonly #deployment: Deployment
   readonly #primary: Site
@@ -39,7 +39,7 @@ export class BackupJob {
   /** The backup has reported that it has everything that the primary cluster acknowledged before this time. */
   #reportedMs = -1
   #clusterId: string | undefined
-  /** The most complete copies of the primary cluster that the bucket has had at once. */
+  /** The largest number of complete backups of the primary cluster that the bucket has held at once. */
   #copiesMax = 0
 
   constructor(deployment: Deployment, primary: Site) {
@@ -67,7 +67,7 @@ export class BackupJob {
     this.#running?.command.kill()
   }
 
-  /** The request is sent, and its response is never read. */
+  /** Kills the process at its `count`th request from now, after the request is sent and before the response is read. */
   killAtRequest(count: number): void {
     this.#requestsUntilKill = count
   }
@@ -84,7 +84,7 @@ export class BackupJob {
     const { keep } = deployment.plan
     const [isOnce, isNewBase] = [chance.chance(0.7), chance.chance(0.6)]
     let backup: BackupRun | undefined
-    // What it prints when it ends, and shows as a metric while it runs.
+    // Records the progress that the backup prints when it ends, and exposes as a metric while it runs.
     const report = (): void => {
       if (site !== this.#primary) return
       this.#reportedMs = Math.max(this.#reportedMs, backup?.upToMs ?? -1)
@@ -119,7 +119,7 @@ export class BackupJob {
     deployment.world.note(`backup${flags} of ${site.name}, keeping ${keep ?? 'all'}: ${this.last}`)
   }
 
-  /** Reads the bucket as it is now, without faults. */
+  /** Checks the backups that are in the bucket now, bypassing the store's faults. */
   async audit(): Promise<void> {
     if (this.#reportedMs < 0) return
     const store = new MemoryStore()

@@ -13,7 +13,7 @@ import { Site, type SiteOptions } from './site.ts'
 
 const REQUEST_TIMEOUT_MS = 3_000
 const POLL_MS = 50
-/** No command may fail with one of these: they are bugs, where any other error is a message for the operator. */
+/** No command may fail with one of these errors, which indicate bugs. Any other error is an operational one. */
 const DEFECTS = [AssertionError, TypeError, RangeError, ReferenceError]
 
 export type Outcome<T> =
@@ -23,7 +23,7 @@ export type Outcome<T> =
 
 export interface Command<T> {
   readonly outcome: Promise<Outcome<T>>
-  /** SIGKILL. */
+  /** Kills the command's process, as SIGKILL does. */
   kill(): void
 }
 
@@ -43,7 +43,7 @@ export class Deployment {
     return Math.floor(SIM_EPOCH_MS + this.world.nowMs)
   }
 
-  /** The clusters whose records count: neither lost nor clones. */
+  /** The clusters whose records must survive, which excludes destroyed clusters and clones. */
   get liveSites(): readonly Site[] {
     return this.#sites.filter(({ endedMs, options }) => endedMs === undefined && !options.mayRefuse)
   }

@@ -81,7 +81,10 @@ export const operators: Feature = {
   },
 }
 
-/** A node's part size has no config; the backup's client, which has a prefix, is given its own. Returns what undoes this. */
+/**
+ * Shrinks the nodes' upload parts, which have no config. The backup's client has a prefix and keeps its own size. Returns an undo
+ * function.
+ */
 function shrinkUploadParts(partBytes: number): () => void {
   return replace(S3Client.prototype, 'trySend', (self, original, args) => {
     if (self.options.prefix === '') Object.assign(self.options, { partBytes })

@@ -19,11 +19,11 @@ function ledgerWith(retention: Retention): TopicLedger {
   return ledger
 }
 
-/** The offsets that an empty partition owes at that time. */
+/** The offsets that an empty partition would be missing at that time. */
 const owed = (ledger: TopicLedger, atMs: number): number[] =>
   ledger.missing(0, new Map(), { upToMs: Infinity, atMs }).map(({ offset }) => offset)
 
-test('a record is owed until it is trimmed, or is past the retention by time or by size', () => {
+test('a record is required until it is trimmed, or exceeds the retention time or size', () => {
   const trimmed = ledgerWith(FOREVER)
   trimmed.trimRequested(0, 2, 5_000)
   assert.deepEqual(owed(trimmed, 4_999), [0, 1, 2, 3, 4])
@@ -32,7 +32,7 @@ test('a record is owed until it is trimmed, or is past the retention by time or 
   assert.deepEqual(owed(ledgerWith({ ms: -1, bytes: 2_000 }), 5_000), [3, 4])
 })
 
-test('another value at its offset is never excused', () => {
+test("a different value at a record's offset is never excused", () => {
   const ledger = ledgerWith({ ms: 1, bytes: -1 })
   const missing = ledger.missing(0, new Map([[1, 'other']]), { upToMs: Infinity, atMs: 9_000 })
   assert.deepEqual(
@@ -49,7 +49,7 @@ test('a retention stops excusing records soon after a longer one was acknowledge
   assert.deepEqual(owed(ledger, 60_000), [2, 3, 4])
 })
 
-test('a restored topic owes what the backup had, whatever was done to the source later', () => {
+test('a restored topic must hold what the backup had, whatever was done to the source later', () => {
   const source = ledgerWith(FOREVER)
   source.trimRequested(0, 1, 2_000)
   source.trimRequested(0, 5, 4_500)

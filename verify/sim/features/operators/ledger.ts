@@ -5,12 +5,12 @@ export interface Acknowledged {
   /** Begins with a unique token and a line break. */
   readonly value: string
   readonly timestampMs: number
-  /** -1: the broker took the batch for a duplicate and no longer knew its offset. */
+  /** -1 if the broker treated the batch as a duplicate and no longer knew its offset. */
   readonly offset: number
   readonly atMs: number
 }
 
-/** -1: unlimited. */
+/** A topic's retention limits, where -1 means unlimited. */
 export interface Retention {
   readonly ms: number
   readonly bytes: number
@@ -23,14 +23,14 @@ interface RetentionPeriod extends Retention {
 
 interface PartitionHistory {
   readonly acknowledged: Acknowledged[]
-  /** Every record that was sent, whatever became of it. */
+  /** Every record that was sent, whatever its outcome. */
   readonly sent: { readonly atMs: number; readonly bytes: number }[]
   readonly trims: { readonly atMs: number; readonly offset: number }[]
 }
 
 /** More than a batch header, a record header and a key take together. */
 const OVERHEAD_BYTES = 128
-/** A broker may still apply the previous retention for so long after a change was acknowledged: its metadata can lag. */
+/** How long a broker may still apply the old retention after a change was acknowledged, because its metadata can lag. */
 const STALE_CONFIG_MS = 2_000
 
 export class TopicLedger {
@@ -58,7 +58,7 @@ export class TopicLedger {
     this.#partitions[partition]!.trims.push({ atMs, offset })
   }
 
-  /** Call it before the request is sent. Call the result once it is acknowledged: that ends the earlier settings. */
+  /** Call this before the request is sent. Call the returned function on acknowledgement, which ends the earlier settings. */
   retentionRequested(retention: Retention, fromMs: number): (atMs: number) => void {
     const earlier = [...this.#periods]
     this.#periods.push({ ...retention, fromMs, untilMs: Infinity })
@@ -86,8 +86,8 @@ export class TopicLedger {
   }
 
   /**
-   * The records that were acknowledged before `upToMs`, are not among `values` (by offset) as they were sent, and that nothing was allowed
-   * to delete by `atMs`. A record that is there with another value is always among them.
+   * Returns the records that were acknowledged before `upToMs` and are missing from `values` (keyed by offset), although nothing was
+   * allowed to delete them by `atMs`. A record whose value has changed is always returned.
    */
   missing(
     partition: number,
@@ -128,7 +128,6 @@ function bytesAfter(history: PartitionHistory, record: Acknowledged, atMs: numbe
   return bytes
 }
 
-/** For a report. */
 export function describeMissing(missing: readonly Acknowledged[]): string {
   const [first] = missing
   const token = first?.value.split('\n')[0]

@@ -6,7 +6,7 @@ import { Prng } from '../../../../src/env/sim/prng.ts'
 import { planOperators, SCENARIOS, STEP_NAMES } from './plan.ts'
 import { runSeed } from '../../runner/run.ts'
 
-test('a seed decides everything, and a healthy one finds nothing', async () => {
+test('a run is determined by its seed, and a healthy one finds no problem', async () => {
   const options = { seed: 32, mode: 'operators' } as const
   const [first, second] = [await runSeed(options), await runSeed(options)]
   assert.deepEqual(first.problems, [])
@@ -15,7 +15,7 @@ test('a seed decides everything, and a healthy one finds nothing', async () => {
   assert.ok(first.story.some((line) => /restore of .*: done$/.test(line)))
 })
 
-test('plans have every scenario and every step', () => {
+test('the plans cover every scenario and every step', () => {
   const plans = Array.from({ length: 100 }, (_, i) => planOperators(new Prng(`plan ${i}`)))
   assert.deepEqual(new Set(plans.map(({ scenario }) => scenario)), new Set(SCENARIOS))
   const steps = plans.flatMap((plan) => plan.steps.map(({ name }) => name))

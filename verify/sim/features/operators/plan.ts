@@ -8,7 +8,7 @@ import { planClosing, planStorage, type Plan } from '../../cluster/plan.ts'
 export const SCENARIOS = [
   /** The primary cluster runs to the end. */
   'steady',
-  /** All its disks are lost. It is rebuilt empty at the same addresses while the backup job goes on, and then restored. */
+  /** The primary loses all disks. It is rebuilt empty at the same addresses while the backup job keeps running, and then restored. */
   'rebuild',
   /** Some of its topics are restored into a second cluster that has its own topic and live producers. */
   'migrate',
@@ -16,7 +16,7 @@ export const SCENARIOS = [
 export type Scenario = (typeof SCENARIOS)[number]
 
 const ACTIONS = [
-  /** DeleteRecords. */
+  /** Deletes records with DeleteRecords. */
   'trim',
   'set-retention',
   /** Enables tiered storage, changes the local retention, or suspends uploads. */
@@ -31,7 +31,7 @@ const PROCESS_FAULTS = [
   /** The power of all nodes of one cluster fails. */
   'cut-cluster',
   'kill-backup',
-  /** At one of its next requests to the store, such as in the middle of pruning. */
+  /** Kills the backup at one of its next requests to the store, for instance in the middle of pruning. */
   'kill-backup-at-request',
 ] as const
 
@@ -45,7 +45,7 @@ const BUCKET_FAULTS = [
   'store-cut',
 ] as const
 
-/** Responses that look like a success and are none (`src/objects/testing/odd-answers.ts`). */
+/** Store responses that look successful but are not (`src/objects/testing/odd-answers.ts`). */
 const ODD_ANSWERS = ['failedCompletion', 'droppedWrite', 'shortBody', 'ignoredRange', 'bare404'] as const
 
 export const STEP_NAMES = [...ACTIONS, ...PROCESS_FAULTS, ...BUCKET_FAULTS, ...ODD_ANSWERS] as const
@@ -70,10 +70,10 @@ export interface TopicPlan {
 export interface OperatorPlan {
   readonly scenario: Scenario
   readonly nodes: number
-  /** Of the cluster that is restored into. */
+  /** The size of the cluster that the backup is restored into. */
   readonly targetNodes: number
   readonly topics: readonly TopicPlan[]
-  /** Their host names. */
+  /** The host names of the producers. */
   readonly producers: readonly string[]
   readonly steps: readonly Step[]
   /** `--keep` of the backup job. */
@@ -88,7 +88,7 @@ export interface OperatorPlan {
   readonly lastCut: boolean
 }
 
-/** What a seed must have, instead of drawing it: a planted bug may show only there. */
+/** Choices that are fixed instead of drawn, because a planted bug may show only under them. */
 export interface OperatorConditions {
   readonly operatorScenario?: Scenario
   readonly step?: StepName
@@ -96,7 +96,7 @@ export interface OperatorConditions {
 
 /** Steps are planned within this time. */
 export const TIMELINE_MS = 11_000
-/** No fault lasts longer. */
+/** The maximum duration of a fault. */
 export const FAULT_MS_MAX = 4_000
 /** When the primary cluster is lost, or the migration begins, provided that a backup is complete. */
 export const SCENARIO_AT_MS = 5_000
@@ -128,7 +128,7 @@ export function planOperators(chance: Prng, conditions: OperatorConditions = {},
 /** Above the indexes of the main cluster's faults. */
 const SHARED_STEPS_FROM = 6_000
 
-/** The main cluster is neither destroyed nor cloned, and its other features have names of their own. */
+/** Adapts the plan to the main cluster, which is never destroyed or cloned, and whose other features have their own names. */
 export function forMainCluster(plan: OperatorPlan, nodes: number): OperatorPlan {
   const steps = plan.steps.filter(({ name }) => name !== 'clone')
   return {
@@ -147,12 +147,12 @@ export function planTopic(chance: Prng, name: string): TopicPlan {
     name,
     partitions: chance.pick([1, 1, 2]),
     configs: { ...retention, ...(chance.chance(0.7) ? tieredConfigs(chance) : {}) },
-    // Older than the default retention of a node: only the primary cluster's own default keeps them.
+    // These records are older than Kafka's default retention, so only the primary cluster's own default keeps them.
     ageMs: chance.chance(0.3) ? 30 * DAY_MS : 0,
   }
 }
 
-/** Never below the local retention of `tieredConfigs`. */
+/** Draws retention configs, which are never below the local retention of `tieredConfigs`. */
 export function drawRetention(chance: Prng): Readonly<Record<string, string>> {
   return chance.pick([
     { 'retention.ms': String(chance.between(2_000, 8_000)), 'retention.bytes': '-1' },

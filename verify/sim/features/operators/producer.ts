@@ -10,7 +10,7 @@ const encoder = new TextEncoder()
 const OPTIONS = { lingerMs: 0, autoCreateTopics: false, requestTimeoutMs: 2_000, deliveryTimeoutMs: 20_000 }
 
 export class LiveProducer {
-  /** The cluster that answers at its addresses. */
+  /** The cluster that currently serves at the producer's bootstrap addresses. */
   site: Site
   /** Resolves when the seed is over and every record is settled. */
   readonly done: Promise<void>
@@ -18,7 +18,7 @@ export class LiveProducer {
   readonly #name: string
   readonly #chance: Prng
   readonly #producer: Producer
-  /** The partitions in which a record is unsettled. One that is unavailable does not hold up the others. */
+  /** The partitions with a record in flight. An unavailable partition does not block the others. */
   readonly #busy = new Set<string>()
   #serial = 0
 

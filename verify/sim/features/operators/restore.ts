@@ -15,9 +15,9 @@ import { type Command, describeOutcome, type Deployment } from './deployment.ts'
 export interface Restore {
   readonly source: Site
   readonly target: Site
-  /** Undefined: everything. */
+  /** The topics to restore, or undefined for all. */
   readonly topics: readonly string[] | undefined
-  /** What the backup had reported before the restore began. */
+  /** The time up to which the backup had reported itself complete before the restore began. */
   readonly reportedMs: number
 }
 
@@ -25,7 +25,7 @@ export async function restore(deployment: Deployment, wanted: Restore): Promise<
   const { source, target, topics, reportedMs } = wanted
   const chance = deployment.world.simulation.chance.split('restore')
   const names = topics ?? [...source.topics.keys()]
-  // Producers try to write to them from now on.
+  // Producers try to write to these topics from now on.
   for (const name of names) {
     const topic = source.topics.get(name)!
     const ledger = new TopicLedger(topic.partitions)
@@ -63,12 +63,12 @@ export async function restore(deployment: Deployment, wanted: Restore): Promise<
   }
 }
 
-/** A restore of so little takes some tens of milliseconds, which the planned faults would rarely hit. */
+/** Injects extra faults, because so small a restore takes only tens of milliseconds, which the planned faults would rarely hit. */
 function disturb(deployment: Deployment, target: Site, command: Command<void>, chance: Prng): void {
   const soon = (strike: () => void): void =>
     deployment.world.simulation.after(chance.between(1, chance.pick([20, 60, 200])), strike)
   if (chance.chance(0.5)) soon(() => command.kill())
-  // A block-level clone counts on knowing every fault in advance.
+  // A block-level clone relies on knowing every fault in advance.
   if (chance.chance(0.25) && !deployment.plan.steps.some(({ name }) => name === 'clone')) {
     const [id, how] = [chance.pick(target.cluster.ids), chance.pick(['kill', 'cut'] as const)]
     soon(() => {

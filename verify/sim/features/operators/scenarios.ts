@@ -1,4 +1,4 @@
-// The course of each scenario, as the operator lives it. Faults and the other actions strike at the same time (`steps.ts`).
+// The operator's script for each scenario. Faults and other actions run concurrently (`steps.ts`).
 
 import { addTopic } from './actions.ts'
 import type { BackupJob } from './backup-job.ts'
@@ -61,7 +61,7 @@ function addTarget(deployment: Deployment, name: string, hostPrefix: string): Si
   return site
 }
 
-/** The cluster gets a topic of its own, and a producer that takes its producer id from it before the restore. */
+/** Gives the cluster its own topic, and a producer that obtains its producer id there before the restore. */
 async function putToUse({ deployment, producers }: Cast, site: Site): Promise<void> {
   const topic = planTopic(deployment.world.simulation.chance.split('events'), 'events')
   await addTopic(deployment, site, { ...topic, partitions: 1 })

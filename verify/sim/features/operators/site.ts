@@ -19,7 +19,7 @@ export interface SiteOptions {
 
 export interface SiteTopic extends TopicPlan {
   readonly ledger: TopicLedger
-  /** It is not audited or altered before its restore is complete. */
+  /** While true, the topic is neither audited nor altered. */
   isRestoring: boolean
 }
 
@@ -29,7 +29,7 @@ export class Site {
   readonly options: SiteOptions
   readonly cluster: ClusterHandle
   readonly topics = new Map<string, SiteTopic>()
-  /** By the wall clock. */
+  /** The wall clock time at which the cluster was destroyed, or undefined while it exists. */
   endedMs: number | undefined
   /** Known once a node has served. */
   clusterId: string | undefined
@@ -46,7 +46,7 @@ export class Site {
     return this.options.name
   }
 
-  /** Those that are complete. */
+  /** The topics that are not being restored. */
   get openTopics(): readonly SiteTopic[] {
     return [...this.topics.values()].filter(({ isRestoring }) => !isRestoring)
   }

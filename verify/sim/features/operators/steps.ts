@@ -8,7 +8,7 @@ import type { Cast } from './scenarios.ts'
 
 const ACTION_RUNS = { trim, 'set-retention': setRetention, 'set-tiering': setTiering, clone: runClone }
 
-/** Resolves when the step is over. What it draws does not depend on the other steps, so that they can be left out. */
+/** Runs the step to its end. Its random choices do not depend on other steps, so that those can be omitted. */
 export async function takeStep(cast: Cast, step: Step): Promise<void> {
   const { deployment, job } = cast
   const { simulation, store } = deployment.world
@@ -47,7 +47,7 @@ export async function takeStep(cast: Cast, step: Step): Promise<void> {
       const durationMs = chance.between(200, 3_000)
       sufferFor(simulation, store, STORE_FAULT_SETTINGS[name](chance), durationMs)
       await deployment.world.sleep(durationMs)
-      // Most requests that got no answer fail now; the others wait for their timeout.
+      // Most unanswered requests fail now. The others wait for their timeout.
       if (chance.chance(0.8)) simulation.network.heal()
     }
   }

@@ -8,9 +8,9 @@ export interface Job {
   readonly token: string
   readonly key: string
   readonly partition: number
-  /** Undefined: its batch was not acknowledged. */
+  /** Undefined if its batch was not acknowledged. */
   offset?: number
-  /** Of its transaction; `commit` without one. */
+  /** The outcome of its transaction, or `commit` for a non-transactional record. */
   fate: 'commit' | 'abort' | 'unknown'
 }
 
@@ -23,7 +23,7 @@ export interface Delivery {
   /** When the ShareFetch was sent. */
   readonly sentMs: number
   readonly atMs: number
-  /** Changes whenever the partition's leader may have lost what it keeps only in memory. */
+  /** Identifies the leader's in-memory state. It changes whenever the partition's leader may have lost that state. */
   readonly memory: string
   acknowledgement?: Acknowledgement
 }
@@ -48,15 +48,18 @@ export interface QueueHistory {
   readonly settings: QueueSettings
   readonly jobs: Job[]
   readonly deliveries: Delivery[]
-  /** By partition: the ShareFetch requests without a response, each of which may have used up a delivery. */
+  /** Per partition, the number of unanswered ShareFetch requests, each of which may have used up a delivery attempt. */
   readonly lostFetches: number[]
-  /** By partition: DeleteRecords may have removed what lies below. */
+  /** Per partition, the offset below which DeleteRecords may have removed records. */
   readonly trimmedBelow: number[]
-  /** Tokens. */
+  /** The tokens of the records found in the dead-letter topic. */
   readonly deadLetters: Set<string>
 }
 
-/** `isDrained`: the group's start offsets have passed every job, and the dead-letter topic has been read since. */
+/**
+ * Checks a share group's history. `isDrained` means that the start offsets have passed every job, and the dead-letter topic was read
+ * since.
+ */
 export function checkQueue(history: QueueHistory, isDrained: boolean): Problem[] {
   const byToken = Map.groupBy(history.deliveries, ({ token }) => token)
   return history.jobs.flatMap((job) => {
@@ -106,7 +109,7 @@ function* checkEnd(history: QueueHistory, job: Job, deliveries: readonly Deliver
   const isHidden = settings.isReadCommitted && job.fate === 'abort'
   const story = deliveries.map(describe).join('; ') || 'never delivered'
   if (deadLetters.has(job.token)) {
-    // A confirmed acceptance excludes none: as in Kafka, one that arrives after its record was archived succeeds without an effect.
+    // A confirmed accept does not rule out a dead letter. As in Kafka, an accept that arrives after archiving succeeds without effect.
     if (isHidden || !mayHaveFailed) yield ['wrong-dead-letter', story]
     return
   }

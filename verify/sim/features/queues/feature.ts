@@ -143,7 +143,7 @@ class QueueWorkload implements FeatureRun, QueueView {
     const world = this.#world
     let isDrained = (await world.stage(this.#background, 'the producers')) && (await this.#drain())
     if (isDrained && world.plan.lastCut) {
-      // What was confirmed must not come back. New records make the members fetch past it.
+      // Confirmed records must not be redelivered after a power cut. New records make the members fetch past them.
       for (const node of world.cluster.nodes) node.powerCut(0)
       isDrained = await this.#drain((client, partition) => this.#produce(client, partition))
     }
@@ -188,7 +188,7 @@ class QueueWorkload implements FeatureRun, QueueView {
     return made
   }
 
-  /** One batch, sent once. Returns whether it was acknowledged. */
+  /** Sends one batch without retries, and returns whether it was acknowledged. */
   async #produce(client: Client, partition: number): Promise<boolean> {
     const jobs = this.#makeJobs(client, partition, 'commit')
     const place = { topic: QUEUE, partition }
@@ -258,7 +258,7 @@ class QueueWorkload implements FeatureRun, QueueView {
   }
 }
 
-/** -1 where it is not known. */
+/** Returns the share partition's start offset, or -1 if it is unknown. */
 async function startOffsetOf(client: Client, partition: number): Promise<number> {
   const { response } = await client.call(describeShareGroupOffsets, {
     to: { group: SHARE_GROUP },

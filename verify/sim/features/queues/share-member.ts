@@ -22,7 +22,7 @@ export interface QueueView {
   readonly isChecked: boolean
   /** See `Delivery.memory`. */
   memoryOf(topicId: string, partition: number): string
-  /** A request failed, after which a leader may have reloaded its state. */
+  /** Reports a failed request, after which a leader may have reloaded its state. */
   failed(): void
 }
 
@@ -30,7 +30,7 @@ export interface QueueView {
 interface Held {
   readonly partition: number
   readonly offset: number
-  /** Undefined: the offset has no record. */
+  /** Undefined if the offset has no record. */
   readonly delivery: Delivery | undefined
 }
 
@@ -244,7 +244,7 @@ export class ShareMember {
     return this.#advance(session, reply) ? reply.response!.responses.flatMap((one) => one.partitions) : []
   }
 
-  /** Takes what the session holds, each with the verdict that is about to be sent. */
+  /** Removes and returns the session's held records, each with the verdict that is about to be sent. */
   #decide(session: Session): Held[] {
     const held = session.held.splice(0)
     for (const { delivery } of held) {
@@ -277,7 +277,7 @@ export class ShareMember {
     }
   }
 
-  /** False: the session is lost, and with it the records that it held. */
+  /** Advances the session epoch. Returns false if the session is lost, and with it the records that it held. */
   #advance(session: Session, { outcome, isRetriable: mayPass }: Reply<unknown>): boolean {
     if (outcome === 'NONE') {
       session.epoch += 1

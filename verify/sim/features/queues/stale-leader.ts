@@ -1,6 +1,6 @@
-// The fault that tests the read barrier of share fetches (law R9). A share partition's leader is cut off from the other nodes and paused
-// while a member holds records. Once its successor has confirmed that one of them is finished, it resumes. It still takes itself for the
-// leader, the member's locks have expired, and the member fetches from it again. Random faults almost never line up like this.
+// The fault that tests the read barrier of share fetches (law R9). A share partition's leader is isolated and paused while a member
+// holds records. It resumes once its successor has confirmed that one of them is finished. It still believes that it leads, the
+// member's locks have expired, and the member fetches from it again. Random faults almost never line up like this.
 
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import type { Plan } from '../../cluster/plan.ts'
@@ -11,7 +11,7 @@ const MOMENT = 'hold records'
 /** Above the indexes of the other aimed faults. */
 const FAULT_INDEX = 3_900
 const SEED_SHARE = 0.6
-/** For the elections, and for the other members to give up on the paused node. */
+/** Long enough for the elections, and for the other members to give up on the paused node. */
 const PAUSE_MS_MAX = 3_000
 /** Longer than the member's fetches take. */
 const CUT_AFTER_PAUSE_MS = 400
@@ -43,7 +43,10 @@ export class StaleLeader {
     if (fault !== undefined) this.#world.simulation.after(fault.atMs, () => (this.#isArmed = true))
   }
 
-  /** A member holds these records of the node. Undefined unless the fault strikes; it then resolves when the member is to fetch. */
+  /**
+   * Called when a member holds these records of the node. If the fault fires, returns a promise that resolves when the member should
+   * fetch.
+   */
   strike(nodeId: number, held: readonly Delivery[]): Promise<void> | undefined {
     const tokens = new Set(held.map(({ token }) => token).filter((token) => !token.endsWith('poison')))
     const host = this.#world.cluster.machines[nodeId - 1]!.host
@@ -74,7 +77,7 @@ export class StaleLeader {
     world.simulation.after(CUT_AFTER_PAUSE_MS, () => {
       for (const [from, to] of ways) network.unblock(from, to)
     })
-    // Its overdue timers run first.
+    // Let the resumed node's overdue timers run first.
     await world.sleep(1)
   }
 }

@@ -9,7 +9,7 @@ import type { Chronik } from '../../../../src/server/chronik.ts'
 import type { Client } from '../../client/client.ts'
 import type { World } from '../../world/world.ts'
 
-/** `unserved`: certainly without effect. `unknown`: it may have had an effect, or may still have one. */
+/** The result of a REST call. `unserved` certainly had no effect. `unknown` may have had one, or may still have one. */
 export type RestReply =
   | { readonly kind: 'ok'; readonly json: unknown }
   | { readonly kind: 'refused'; readonly code: number }

@@ -1,4 +1,4 @@
-// The schemas of a seed, and what every id was ever seen to stand for. Compatibility is decided here without the product's formats.
+// The schemas of a seed, and every schema that each id was seen to map to. Compatibility is decided here independently of the product.
 
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import type { ProblemName } from '../../world/problems.ts'
@@ -39,7 +39,7 @@ function schemaOf(json: unknown): TestSchema {
 
 export class SchemaLedger {
   readonly world: World
-  /** Those that were acknowledged in owned subjects, including deleted ones. The shared subject never has them. */
+  /** The versions acknowledged in owned subjects, including deleted ones. The shared subject never has these schemas. */
   readonly owned: SeenVersion[] = []
   readonly #uniqueById = new Map<number, string>()
   #serial = 0
@@ -57,7 +57,7 @@ export class SchemaLedger {
     this.world.report({ name, where, text })
   }
 
-  /** The response to a registration of `schema`. */
+  /** Records the response to a registration of `schema`. */
   acknowledge(json: unknown, schema: TestSchema): SeenVersion {
     const seen = this.#versionOf(json)
     this.#see(seen.id, schema)
@@ -66,7 +66,7 @@ export class SchemaLedger {
     return seen
   }
 
-  /** Including soft-deleted versions. Undefined: there was no response. */
+  /** Lists the subject's versions, including soft-deleted ones. Returns undefined if there was no response. */
   async list(client: Client, subject: string, nodeId?: number): Promise<SeenVersion[] | undefined> {
     const line = `GET /schemas?subjectPrefix=${subject}&deleted=true`
     const reply = await callRegistry(client, { line, nodeId })
@@ -75,7 +75,7 @@ export class SchemaLedger {
     return (reply.json as readonly unknown[]).map((json) => this.#versionOf(json))
   }
 
-  /** The id must exist. A replica may answer this without the leader. False: there was no response. */
+  /** Looks up an id that must exist, which a follower may serve without the leader. Returns false if there was no response. */
   async lookUp(client: Client, id: number, nodeId?: number): Promise<boolean> {
     const reply = await callRegistry(client, { line: `GET /schemas/ids/${id}`, nodeId })
     if (reply.kind === 'ok') this.#see(id, schemaOf(reply.json))

@@ -12,9 +12,9 @@ type Modelled = Omit<SeenVersion, 'id'> & { readonly id?: number }
 interface Change {
   readonly line: string
   readonly body?: object
-  /** The versions after it; by default the same. */
+  /** The subject's versions after the change. By default they are unchanged. */
   readonly after?: readonly Modelled[]
-  /** The error that it must get, and the finding if it succeeds. */
+  /** The error code that the change must get, and the problem to report if it succeeds instead. */
   readonly refusal?: { readonly code: number; readonly otherwise: ProblemName }
   readonly counter?: string
 }
@@ -49,7 +49,7 @@ export class OwnedSubject {
     await this.check(client)
   }
 
-  /** False: the node did not respond. */
+  /** Compares the subject's versions with the model. Returns false if the node did not respond. */
   async check(client: Client, nodeId?: number): Promise<boolean> {
     const ledger = this.#ledger
     const listed = await ledger.list(client, this.#name, nodeId)
@@ -70,7 +70,7 @@ export class OwnedSubject {
     return last === undefined || ledger.lookUp(client, last.id, nodeId)
   }
 
-  /** A schema that another subject has, or had, is registered again now and then. */
+  /** Registers a schema, occasionally one that another subject has or had. */
   async #register(client: Client): Promise<void> {
     const ledger = this.#ledger
     const { chance } = client
@@ -107,7 +107,7 @@ export class OwnedSubject {
       : before.map((one) => (targets.includes(one) ? { ...one, deleted: true } : one))
     const counter = isPermanent ? 'permanent deletions' : 'soft deletions'
     await this.#change(client, { line: `DELETE ${path}?permanent=${isPermanent}`, after, counter })
-    // The config goes with the last live version.
+    // Deleting the last live version also deletes the subject's config.
     if (!isPermanent && after.every(({ deleted }) => deleted)) this.#isUnchecked = false
   }
 
@@ -119,7 +119,7 @@ export class OwnedSubject {
     this.#isUnchecked = !this.#isUnchecked
   }
 
-  /** The id belongs to another schema, which may have been deleted permanently. */
+  /** Tries to import a schema under the id of another one, which may have been deleted permanently. */
   async #importOverId(client: Client): Promise<void> {
     const ledger = this.#ledger
     if (ledger.owned.length === 0) return

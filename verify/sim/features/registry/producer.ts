@@ -22,7 +22,7 @@ const PLACE = { topic: VALIDATED_TOPIC.name, partition: 0 }
 const INVALID_KEY = 'invalid'
 const UNASSIGNED_ID = 1_000_000
 
-/** A batch waits for the registry for longer than a seed's faults last, so some checks are made to fail. Returns what undoes this. */
+/** Makes some id checks fail, because a batch waits for the registry for longer than the faults last. Returns an undo function. */
 export function failSomeIdChecks(world: World): () => void {
   const chance = world.simulation.chance.split('id checks')
   return replace(SchemaRegistry.prototype, 'run', (_self, original, [command, requester]) =>
@@ -72,7 +72,7 @@ export class ValidatedProducer {
     }
   }
 
-  /** With the id of another subject's schema, or one that no schema has. */
+  /** Sends a batch with the id of another subject's schema, or with an unassigned id. */
   async sendInvalid(client: Client): Promise<void> {
     const id = client.chance.pick([UNASSIGNED_ID, this.#ledger.owned.at(-1)?.id ?? UNASSIGNED_ID])
     const { outcome, isRetriable } = await send(client, batchOf(client, INVALID_KEY, id, {}))

@@ -8,7 +8,7 @@ import { callRegistry } from './endpoints.ts'
 export class SharedSubject {
   readonly #ledger: SchemaLedger
   readonly #name: string
-  /** By version: the id that was acknowledged or read. */
+  /** The id that was acknowledged or read for each version. */
   readonly #ids = new Map<number, number>()
 
   constructor(ledger: SchemaLedger, name: string) {
@@ -16,7 +16,7 @@ export class SharedSubject {
     this.#name = name
   }
 
-  /** In the order in which they became known. */
+  /** The schema ids, in the order in which they became known. */
   get ids(): readonly number[] {
     return [...this.#ids.values()]
   }
@@ -31,7 +31,7 @@ export class SharedSubject {
     while ((await this.#register(client)) === undefined) await client.backOff()
   }
 
-  /** False: the node did not respond. */
+  /** Checks the subject's versions against those seen so far. Returns false if the node did not respond. */
   async check(client: Client, nodeId?: number): Promise<boolean> {
     const ledger = this.#ledger
     const known = [...this.#ids]

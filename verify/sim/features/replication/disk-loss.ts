@@ -1,11 +1,12 @@
-// Two nodes lose their disks at once, so that partitions lose most of their replicas, and the metadata too where there are three nodes.
-// An operator accepts that. All replicas were alike before, so one of each partition still holds everything: nothing may be missing.
+// Two nodes lose their disks at once, so partitions lose their majority, and so does the metadata log in a cluster of three. An
+// operator accepts the loss. The replicas had converged before, so one of each partition still holds everything, and no record may be
+// missing.
 
 import type { SimNode } from '../../cluster/node.ts'
 import { isSettled } from './checks/convergence.ts'
 import type { Workload } from './workload.ts'
 
-/** Virtual time in which all nodes must be whole again. */
+/** The simulated time within which all nodes must have recovered. */
 const ACCEPT_MS_MAX = 60_000
 const LOOK_EVERY_MS = 500
 
@@ -26,7 +27,7 @@ export async function loseTwoDisks(workload: Workload): Promise<void> {
   await simulation.settle(acceptLosses(workload, asked), { withinMs: ACCEPT_MS_MAX })
 }
 
-/** As an operator does, who accepts what the node shows until everything is whole. */
+/** Acts as an operator who accepts each loss that the node reports, until the cluster has recovered. */
 async function acceptLosses(workload: Workload, asked: SimNode): Promise<void> {
   const { simulation } = workload.world
   do {

@@ -21,7 +21,7 @@ import { runAger } from './clients/tiered-topics.ts'
 import { loseTwoDisks } from './disk-loss.ts'
 import { type Client, pause, TOPIC, Workload } from './workload.ts'
 
-/** A node that stops writes everything back, and some disks take a hundred times as long to sync. */
+/** Generous, because a stopping node flushes everything, and some disks sync a hundred times slower. */
 const STOP_MS_MAX = 60_000
 
 export const replication: Feature = {
@@ -82,7 +82,7 @@ function spawnClients(workload: Workload): void {
   }
 }
 
-/** Only what is durable may count, so most seeds restart every node before the final read. */
+/** Runs the final checks. Most seeds restart every node before the final read, so that only durable data counts. */
 async function audit(workload: Workload): Promise<void> {
   const { simulation, plan, cluster } = workload.world
   if (plan.lastLoss) await loseTwoDisks(workload)

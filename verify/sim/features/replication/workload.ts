@@ -16,12 +16,12 @@ import type { World } from '../../world/world.ts'
 import { Served } from './checks/committed-reads.ts'
 import { watchWire } from './checks/response-order.ts'
 
-/** The topic that lasts; others come and go. */
+/** The topic that exists for the whole run. Other topics are created and deleted. */
 export const TOPIC = 'orders'
 export const GROUP = 'workers'
 export const PARTITIONS_MAX = 6
 
-/** A client's first retry comes no earlier, so what took less was asked for once. */
+/** The minimum retry backoff of a client, so a call that took less time was sent only once. */
 const RETRY_MS_MIN = 40
 const REQUEST_TIMEOUT_MS = 2_000
 const LEISURE_MS_MAX = 1_000
@@ -31,28 +31,28 @@ export class Workload {
   readonly recorder: Recorder
   readonly served: Served
   readonly content: ContentMaker
-  /** Partitions that `TOPIC` surely has. */
+  /** The number of partitions that `TOPIC` is known to have. */
   partitions = 0
   /**
-   * `healed`: no more faults; everyone must get something done. `draining`: producers end, readers read on. `reading`: nobody writes, and
-   * readers must reach the end. `over`: all end.
+   * `healed`: the faults have ended, and every client must make progress. `draining`: producers stop, and readers continue.
+   * `reading`: there are no more writes, and readers must reach the end. `over`: all clients stop.
    */
   phase: 'working' | 'healed' | 'draining' | 'reading' | 'over' = 'working'
-  /** Where a reader, or the group, stands in a partition of `TOPIC` (`placeOf`) while it is `reading`. */
+  /** The position of each reader or group in each partition of `TOPIC` during the `reading` phase, keyed by `placeOf`. */
   readonly places = new Map<string, number>()
-  /** What was done since the phase began, by process. */
+  /** The number of operations that each client role has completed since the phase began. */
   readonly progress = new Map<string, number>()
-  /** All replicas have been seen alike, so that whoever is asked knows everything. */
+  /** True once all replicas have converged, so that no node can return stale data. */
   settled = false
-  /** What the compacted topic must hold. */
+  /** The value that the compacted topic must hold for each key. */
   readonly kept = new Map<string, Written>()
-  /** Of these keys a deletion failed, or nobody heard what became of it: it may have taken place. */
+  /** The keys whose deletion failed or got no response, and so may have taken effect. */
   readonly mayBeDeleted = new Set<string>()
-  /** Its log, once there is one. */
+  /** The compacted topic's log id, once the topic exists. */
   compactedLog: string | undefined
-  /** Logs of the product's own compacted topics. */
+  /** The log ids of the compacted internal topics. */
   readonly internalLogs = new Set<string>()
-  /** The last number that a client which stays with its node has written. */
+  /** The last number that a pinned client has written. */
   lastStayed = 0
   readonly #clients = new Map<string, Client>()
 
@@ -74,7 +74,7 @@ export class Workload {
     }
   }
 
-  /** Where topics can be tiered from their beginning: not beside version 0.1.0, which has no tiered storage. */
+  /** The tiering plan for new topics. Undefined in a cluster with version 0.1.0, which has no tiered storage. */
   get tiering(): TieringPlan | undefined {
     return this.world.plan.release === FIRST_RELEASE ? undefined : this.world.plan.tiering
   }
@@ -84,14 +84,14 @@ export class Workload {
   }
 
   /**
-   * Starts a client on a host of its own. `role` outlives a crash; an empty one need not make progress. Where `main` ends with an
-   * error, the product let the client down.
+   * Starts a client on its own host. `role` stays the same across crashes, and a client with an empty role need not make progress. If
+   * `main` throws, that is reported as a failure of the product.
    */
   spawn(role: string, main: (client: Client) => Promise<void>, generation = 1): Client {
     const name = generation === 1 ? role : `${role}.${generation}`
     const host = this.world.simulation.host(role)
     const env = watchWire(host.boot(), (problem, text) => {
-      // Version 0.1.0 does tell producers so.
+      // Version 0.1.0 is known to send such out-of-order errors.
       const isKnown = problem === 'out-of-order' && this.world.plan.release === FIRST_RELEASE
       if (!isKnown) this.world.report({ name: problem, where: name, text })
     })
@@ -128,7 +128,7 @@ export class Workload {
 export interface Client {
   readonly workload: Workload
   readonly role: string
-  /** The process in the history: another one after each crash. */
+  /** The process name in the history, which changes after each crash. */
   readonly name: string
   readonly env: Env
   readonly cluster: Cluster
@@ -138,7 +138,7 @@ export interface Client {
 export const placeOf = (reader: string, partition: number): string => `${reader} in ${partition}`
 
 export function pause({ workload, env }: Client, ms: number): Promise<void> {
-  // Nobody sleeps far into the time in which all must get something done.
+  // Cap the pause, so that no client sleeps far into the phase in which it must make progress.
   const longest = Math.max(ms, LEISURE_MS_MAX)
   const leisurely = Math.min(ms * workload.world.plan.leisure, longest)
   return sleepFor(env.timers, workload.phase === 'working' ? leisurely : ms)
@@ -152,8 +152,8 @@ export interface Attempt<T> {
 }
 
 /**
- * Calls once and says what came of it. The client library may have tried several times: then an earlier try may have been done
- * although the last one failed, and may still be done later.
+ * Runs the call and classifies its outcome. The client library may have retried, in which case an earlier try may have taken effect,
+ * or may still do so, although the last one failed.
  */
 export async function attempt<T>(client: Client, call: () => Promise<T>): Promise<Attempt<T>> {
   const { clock } = client.env
@@ -177,7 +177,7 @@ const MAY_BE_DONE: ReadonlySet<string> = new Set([
   'NETWORK_EXCEPTION',
 ])
 
-/** The same of what is sent only once: the library's own retries are not in it. */
+/** Like `attempt`, for a request that the client library does not retry. */
 export async function attemptOnce<T>(client: Client, call: () => Promise<T>): Promise<Attempt<T>> {
   const result = await attempt(client, call)
   if (result.outcome === 'ok') return { ...result, retried: false }
@@ -185,7 +185,7 @@ export async function attemptOnce<T>(client: Client, call: () => Promise<T>): Pr
   return { ...result, outcome, retried: false }
 }
 
-/** Only what the node or the wire may answer is expected at all; anything else is the library's own failure and is thrown on. */
+/** Whether the error proves that the request had no effect. Anything but a broker or network error is a client bug, and is rethrown. */
 function isCertainlyNotDone(error: unknown): boolean {
   if (error instanceof KafkaError) return !MAY_BE_DONE.has(error.error)
   if (error instanceof RequestError) return !error.mayBeDone

@@ -39,7 +39,7 @@ class Scenario {
   readonly #simulation: Simulation
   readonly #machines: readonly SimMachine[]
   readonly #client: Cluster
-  /** Records per partition. */
+  /** The number of acknowledged records in each partition. */
   #acknowledged = 0
 
   constructor(simulation: Simulation) {
@@ -96,7 +96,7 @@ class Scenario {
     await this.#finish('the restart of two machines', Promise.all(restarts))
   }
 
-  /** While a shard of `other` is missing, some shards of `one` are needed, and none may hand over. */
+  /** Checks that no shard of `one` hands over while a shard of `other` is missing, because some shards of `one` are then needed. */
   async #holdTogether(one: SimMachine, other: SimMachine): Promise<void> {
     await this.#finish('the stop', other.supervisor.stop())
     await this.#finish('the start', other.start(SHARDS - 1))
@@ -114,7 +114,7 @@ class Scenario {
     await this.#finish('the start', one.start(SHARDS))
   }
 
-  /** Follows the advice of the error messages. */
+  /** Loses a machine's disk, and recovers by following the advice in the error messages. */
   async #loseDisk(one: SimMachine): Promise<void> {
     await this.#finish('the stop', one.supervisor.stop())
     one.loseDisk()

@@ -31,7 +31,7 @@ function onOwnHost(options: NodeOptions): NodeOptions {
 
 export class SimMachine {
   readonly id: number
-  /** Of the shards that serve, by index. */
+  /** The nodes of the shards that are serving, by shard index. */
   readonly nodes = new Map<number, Chronik>()
   readonly #simulation: Simulation
   readonly #nodeIds = new Map<number, number>()
@@ -73,7 +73,7 @@ export class SimMachine {
     this.#processes.get(index)?.kill()
   }
 
-  /** While it is stopped. */
+  /** Wipes the disks of all shards. The machine must be stopped. */
   loseDisk(): void {
     for (const index of this.#nodeIds.keys()) this.#hostOf(index).wipe()
     this.#nodeIds.clear()
@@ -86,7 +86,7 @@ export class SimMachine {
   #spawn(index: number, events: LinkedEvents<FromShard>): LinkedProcess<ToShard> {
     const host = this.#hostOf(index)
     const env = host.boot()
-    // Constant for a process, so its messages keep their order.
+    // The latency is constant per process, so that its messages stay in order.
     const latencyMs = 1 + this.#simulation.chance.below(50)
     const later = (act: () => void): void => this.#simulation.after(latencyMs, act)
     let isAlive = true

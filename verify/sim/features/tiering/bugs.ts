@@ -1,5 +1,4 @@
-// Planted errors of object storage: no record may fall between what the metadata says of the bucket, what is there, and what the disks
-// still have.
+// Planted bugs in tiered storage. Each risks losing records through a mismatch between the metadata, the bucket and the local disks.
 
 import { asOffset } from '../../../../src/base/brand.ts'
 import type { SeenTierChange } from '../../../../src/controller/change-tiers.ts'
@@ -99,7 +98,7 @@ export const TIER_BUGS: readonly Bug[] = [
   },
 ]
 
-/** By their names in the bucket. */
+/** Returns the bucket keys of the objects that a manifest lists as garbage. */
 async function garbageOf(name: string, body: ObjectBody): Promise<string[]> {
   const bytes = Buffer.concat(await body.read({ from: 0, to: body.bytes }))
   const folder = name.slice(0, name.indexOf(TOPICS_FOLDER))

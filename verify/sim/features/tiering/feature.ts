@@ -10,7 +10,7 @@ import { TIER_BUGS } from './bugs.ts'
 const CHECK_MS = 250
 /** Once nobody writes, an orphaned object must be deleted within this time. */
 const ORPHAN_MS_MAX = 40_000
-/** If a log start has passed very many segments, they are deleted a few at a time. */
+/** Generous, because when a log start has passed many segments, they are deleted only a few at a time. */
 const CLEANUP_MS_MAX = 600_000
 
 export const tiering: Feature = {
@@ -18,7 +18,7 @@ export const tiering: Feature = {
   bugs: TIER_BUGS,
   releases: 'all',
   plan(plan, chance) {
-    // A plan of random faults already has those of the store.
+    // A plan of random faults already includes object store faults.
     if (plan.aimed.length === 0 || plan.tiering === undefined || chance.split('has store faults').chance(0.5))
       return plan
     return { ...plan, faults: [...plan.faults, ...planStoreFaults(chance.split('store'), plan.durationMs)] }
@@ -43,7 +43,7 @@ export const tiering: Feature = {
   },
 }
 
-/** Old leaders, deleted topics and failed uploads leave nothing behind. */
+/** Checks that old leaders, deleted topics and failed uploads leave no orphaned objects. */
 async function requireNoOrphans(world: World, tiers: TierWatch): Promise<void> {
   let orphanedSinceMs = new Map<string, number>()
   let nextMs = 0

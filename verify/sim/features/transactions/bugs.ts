@@ -200,7 +200,7 @@ const OF_WRITES: readonly Bug[] = [
     plant: (chance) =>
       replace(TransactionPartition.prototype, 'end', async (_self, original, args) => {
         const result = await original(...args)
-        // As if the write had timed out just before it was committed.
+        // Behave as if the write had timed out just before it was committed.
         const isUnknown = result.errorCode === ErrorCode.NOT_COORDINATOR || chance.chance(0.01)
         return isUnknown ? { errorCode: ErrorCode.INVALID_TXN_STATE } : result
       }),

@@ -9,13 +9,13 @@ type Fail = (name: ProblemName, where: string, text: string) => void
 
 interface Facts {
   readonly history: History
-  /** By partition, without the compacted ones. */
+  /** The logged records of each partition, except compacted ones. */
   readonly records: ReadonlyMap<string, readonly LoggedRecord[]>
-  /** By token. */
+  /** The logged records, by token. */
   readonly logged: ReadonlyMap<string, LoggedRecord>
-  /** By token. */
+  /** The transaction that wrote each token. */
   readonly writers: ReadonlyMap<string, Transaction>
-  /** Those that have a committed record. */
+  /** The transactions that have a committed record. */
   readonly committed: ReadonlySet<Transaction>
   readonly fail: Fail
 }
@@ -135,7 +135,7 @@ function checkOffsets({ history, logged, committed, fail }: Facts): void {
   }
 }
 
-/** Below the last committed offset each committed input has one committed output, and above it none. */
+/** Checks that each committed input below the last committed offset has exactly one committed output, and later inputs have none. */
 function checkExactlyOnce({ history, records, committed, fail }: Facts): void {
   for (const [partition, inputs] of records) {
     const last = history.offsets.findLast((read) => read.partition === partition && read.requireStable)

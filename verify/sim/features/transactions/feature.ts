@@ -116,7 +116,7 @@ class TransactionWorkload implements FeatureRun {
     }
   }
 
-  /** No request is on its way any more, and no transaction is open. */
+  /** Waits until no delayed request is in flight and no transaction is open. */
   async #awaitEnds(client: Client, waitsFor: (what: string) => void): Promise<void> {
     await this.#world.until(() => this.#world.heldBack === 0)
     for (const place of [...INPUTS, OUTPUT, TABLE]) {

@@ -1,11 +1,11 @@
-// What the clients of the transaction workload did and saw. Times are virtual milliseconds; partitions go by their names.
+// The history of the transaction workload's clients. Times are simulated milliseconds, and partitions are identified by name.
 
 import type { EndResult, Write } from '../../client/producer.ts'
 import type { Batch, Entry } from '../../client/fetch.ts'
 
 export interface PlacedWrite extends Write {
   readonly partition: string
-  /** Of an output record: the offset, in the transaction's input partition, of the record that it was made from. */
+  /** For an output record, the offset of the input record that it was derived from. */
   readonly source?: number
 }
 
@@ -20,9 +20,9 @@ export interface Transaction {
   readonly writes: PlacedWrite[]
   /** The tokens of the records that it consumed. */
   readonly reads: string[]
-  /** The offset that it sent for its input, with its id as the metadata. */
+  /** The input offset that the transaction committed, with its id as the offset's metadata. */
   offset?: number
-  /** Undefined: its producer crashed or stopped before EndTxn. */
+  /** The EndTxn request. Undefined if the producer crashed or stopped before sending it. */
   asked?: { readonly outcome: 'commit' | 'abort'; readonly atMs: number }
   told?: { readonly result: EndResult; readonly atMs: number }
 }
@@ -46,7 +46,7 @@ export interface Read {
   readonly atMs: number
 }
 
-/** ListOffsets for the last stable offset. */
+/** The result of a ListOffsets request for the last stable offset. */
 export interface StableOffsetRead {
   readonly partition: string
   readonly offset: number
@@ -54,21 +54,21 @@ export interface StableOffsetRead {
   readonly atMs: number
 }
 
-/** OffsetFetch. */
+/** The result of an OffsetFetch request. */
 export interface OffsetRead {
   readonly partition: string
-  /** -1: there is none. */
+  /** The committed offset, or -1 if there is none. */
   readonly offset: number
   readonly transaction: string
   readonly requireStable: boolean
   readonly sentMs: number
-  /** The high watermark of the output, asked for after the response. */
+  /** The output partition's high watermark, fetched after this response arrived. */
   readonly outputEnd?: number
 }
 
 export interface PartitionLog {
   readonly batches: readonly Batch[]
-  /** DeleteRecords may have removed what lies below. */
+  /** DeleteRecords may have removed the records below this offset. */
   readonly trimmedBelow: number
 }
 
@@ -78,9 +78,9 @@ export interface History {
   readonly reads: Read[]
   readonly stableOffsets: StableOffsetRead[]
   readonly offsets: OffsetRead[]
-  /** Of the partitions that are not compacted. */
+  /** The full logs of the partitions that are not compacted. */
   readonly logs: Map<string, PartitionLog>
-  /** Of the compacted partitions: what a read_committed consumer got from start to end, after the last transaction. */
+  /** For each compacted partition, what a read_committed consumer read from start to end after the last transaction. */
   readonly tables: Map<string, readonly Entry[]>
 }
 

@@ -1,4 +1,5 @@
-// A writer that uses Chronik's own transactional producer, so that what it tells `chronik produce --transaction` is checked too.
+// A writer that uses Chronik's own transactional producer, so that the outcomes it reports to `chronik produce --transaction` are
+// checked too.
 
 import { ProduceError } from '../../../../src/client/producer/produce-batch.ts'
 import { TransactionError } from '../../../../src/client/transactions/transaction-error.ts'

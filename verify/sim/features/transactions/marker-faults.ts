@@ -10,8 +10,8 @@ import type { World } from '../../world/world.ts'
 const LATE_SHARE = 0.1
 
 /**
- * A marker whose RPC timed out is sent again, and the first copy may arrive at any later time. The simulated network rarely delays one
- * for long enough, so here a copy arrives just after a later batch of its producer. Returns what undoes this.
+ * Delivers a duplicate marker just after a later batch of its producer. A marker whose RPC timed out is resent, and the first copy
+ * may arrive at any later time, but the simulated network rarely delays one for long enough. Returns the undo functions.
  */
 export function repeatMarkersLate(world: World): (() => void)[] {
   const chance = world.simulation.chance.split('late markers')
@@ -34,7 +34,7 @@ export function repeatMarkersLate(world: World): (() => void)[] {
   ]
 }
 
-/** Only a loss of data explains an orphan, and the orphan finder would hide any other cause from the checker. */
+/** Reports any orphaned transaction. Only data loss explains one, and the orphan finder would hide other causes from the checker. */
 export function forbidOrphans(world: World): () => void {
   return replace(PartitionTransactions.prototype, 'abortOrphan', async (_self, original, [orphan]) => {
     const errorCode = await original(orphan)

@@ -5,11 +5,11 @@ import { type Client, nameOf, type Place } from '../../client/client.ts'
 import { type Fetched, fetchOnce, offsetOf } from '../../client/fetch.ts'
 import type { History, OffsetRead } from './history.ts'
 
-/** Each is consumed by one transactional id, and written to by all, so that reads could form a cycle. */
+/** The input partitions. Each is consumed by one transactional id and written to by all, so that reads could form a cycle. */
 export const INPUTS: readonly Place[] = [0, 1].map((partition) => ({ topic: 'events', partition }))
-/** Has one record for each input record. */
+/** The output partition, which has one record for each input record. */
 export const OUTPUT: Place = { topic: 'output', partition: 0 }
-/** Compacted. */
+/** A partition of a compacted topic. */
 export const TABLE: Place = { topic: 'table', partition: 0 }
 export const GROUP = 'processors'
 const CHASES_MAX = 10
@@ -59,7 +59,7 @@ export async function readOffset(client: Client, place: Place, requireStable: bo
   return { partition: nameOf(place), offset, transaction: metadata ?? '', requireStable, sentMs }
 }
 
-/** Looks at the output as soon as the offset of a transaction that has just committed is visible. */
+/** Reads the output's high watermark as soon as the offset of a just-committed transaction is visible. */
 export async function chaseOffset(client: Client, history: History, place: Place, transaction: string): Promise<void> {
   for (let attempt = 0; attempt < CHASES_MAX; attempt++) {
     const read = await readOffset(client, place, false)

@@ -9,7 +9,7 @@ import { chaseOffset, GROUP, INPUTS, OUTPUT, readCommitted, readOffset, TABLE } 
 
 export interface ProcessorOptions {
   readonly input: Place
-  /** Each instance takes one of these transaction versions. */
+  /** Each instance uses one of these transaction versions. */
   readonly versions: readonly (1 | 2)[]
   readonly timeoutMs: number
 }
@@ -59,7 +59,7 @@ class Instance {
   readonly #processor: Processor
   readonly #version: 1 | 2
   readonly #producer: TransactionalProducer
-  /** In the input. Undefined: it must be read from the group. */
+  /** The position in the input partition. Undefined if it must be fetched from the group. */
   #position: number | undefined
   #serial = 0
 
@@ -87,7 +87,7 @@ class Instance {
         this.#position = Math.max(0, read.offset)
       }
       await this.#transact(this.#position)
-      // Without a pause, the next transaction meets the markers of this one.
+      // Without a pause, the next transaction races with the markers of this one.
       if (chance.chance(0.6)) await this.#client.sleep(chance.between(20, 250) * world.plan.leisure)
     }
   }
@@ -110,7 +110,7 @@ class Instance {
     client.note(`begins ${txn.id}: v${txn.version}, producer ${txn.producerId}, epoch ${txn.producerEpoch}`)
     const isComplete = await this.#work(txn, position)
     await this.#perhapsStall()
-    // The last transaction is left to its timeout.
+    // The last transaction is left open until it times out.
     if (world.phase === 'ending') return
     const outcome = isComplete && !client.misbehaves(0.2) ? 'commit' : 'abort'
     txn.asked = { outcome, atMs: world.nowMs }
@@ -128,7 +128,7 @@ class Instance {
     }
   }
 
-  /** False: the transaction must be aborted. */
+  /** Does the transaction's reads and writes. Returns false if it must be aborted. */
   async #work(txn: Transaction, from: number): Promise<boolean> {
     const { chance } = this.#client
     const { history, options } = this.#processor

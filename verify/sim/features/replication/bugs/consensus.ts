@@ -1,5 +1,5 @@
-// Planted errors inside the nodes of a cluster: a method of one of the product's classes is replaced, for all nodes alike. At
-// least one for each law that holds between nodes, for each invariant, in the frames between nodes and in the coordinator.
+// Planted bugs inside the nodes of a cluster. Each replaces a method of a product class on all nodes. There is at least one for each
+// law that holds between nodes, for each invariant, for the frames between nodes, and for the coordinator.
 
 import { asLeaderEpoch, asOffset } from '../../../../../src/base/brand.ts'
 import { EpochTable } from '../../../../../src/base/epoch-table.ts'

@@ -1,4 +1,4 @@
-// Planted errors of replicas that begin their logs anew: after damage of the journal, and where tombstones are gone.
+// Planted bugs in replicas that reset their logs, after journal damage or after tombstones were compacted away.
 
 import { asOffset } from '../../../../../src/base/brand.ts'
 import { Durability } from '../../../../../src/raft/durability.ts'

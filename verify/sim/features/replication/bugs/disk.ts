@@ -1,4 +1,4 @@
-// Planted errors of the disk and of time.
+// Planted bugs in disk access and timekeeping.
 
 import type { Disk, DiskFile } from '../../../../../src/env/disk.ts'
 import { DiskError } from '../../../../../src/env/disk.ts'
@@ -32,7 +32,7 @@ export function withDisk(env: Env, changed: Partial<Disk>): Env {
   return { ...env, disk: { ...same, ...changed } }
 }
 
-/** What is changed of `write` or `sync` is also wrong with `writeDurably`, which is both. */
+/** Overrides methods of a file. An override of `write` or `sync` also affects `writeDurably`, which does both. */
 export function withFile(file: DiskFile, changed: Partial<DiskFile>): DiskFile {
   const write = changed.write ?? ((chunks, position) => file.write(chunks, position))
   const sync = changed.sync ?? (() => file.sync())

@@ -1,4 +1,4 @@
-// Planted errors of names: a node that does not ask again where the others are.
+// Planted bugs in DNS handling: a node does not resolve its peers' names again.
 
 import type { Network } from '../../../../../src/env/network.ts'
 import type { Bug } from '../../../world/bug.ts'

@@ -1,5 +1,5 @@
-// Planted errors of damage and of identity: a replica that does not care that its bytes are damaged, a directory or a replica that
-// passes for what it is not, a message of an epoch that is over.
+// Planted bugs in damage and identity checks: a replica ignores corrupt bytes, a directory or replica is mistaken for another, or a
+// message of a stale epoch is accepted.
 
 import { asLeaderEpoch, asOffset } from '../../../../../src/base/brand.ts'
 import { METADATA_LOG_ID } from '../../../../../src/controller/metadata/metadata-image.ts'
@@ -34,7 +34,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
       let formatting = false
       const { disk, random } = env
       const makeDirectory = (path: string): Promise<void> => {
-        // The id is drawn after it, and nothing else before.
+        // The directory id is the first random value drawn after this directory is created.
         formatting ||= path.endsWith('/journal')
         return disk.makeDirectory(path)
       }
@@ -53,7 +53,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     name: 'second-cluster',
     what: 'R6: an emptied node takes those that formed a cluster without its directory for empty, and forms another one',
     nodes: 3,
-    // The one that would form it.
+    // Node 1 is the one that would form the cluster.
     needs: { damages: ['wipe'], victim: 1 },
     plant: () => {
       const nodes = new WeakMap<Formation, ClusterNode>()

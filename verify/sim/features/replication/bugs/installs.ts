@@ -1,5 +1,4 @@
-// Planted errors of what an install brings (law R10): a follower that begins anew must know what the records that it does not get
-// said of their producers.
+// Planted bugs in snapshot installs (law R10). A follower whose log is reset must receive the producer state of the records that it skips.
 
 import { Raft } from '../../../../../src/raft/raft.ts'
 import { OutgoingInstalls } from '../../../../../src/replication/catch-up/outgoing-installs.ts'

@@ -1,4 +1,4 @@
-// Planted errors of upgrades: a node that writes what another one can't read.
+// Planted bugs in upgrades: a node writes a format that another one can't read.
 
 import { KNOWN_LEVELS } from '../../../../../src/base/format-level.ts'
 import { VERSION } from '../../../../../src/base/version.ts'

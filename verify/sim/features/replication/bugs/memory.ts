@@ -1,4 +1,4 @@
-// Planted errors of memory: bytes that somebody still has don't stay as they were.
+// Planted bugs in buffer reuse: bytes are overwritten while they are still referenced.
 
 import { asOffset } from '../../../../../src/base/brand.ts'
 import type { Connection, Network } from '../../../../../src/env/network.ts'
@@ -6,7 +6,7 @@ import { LogTail } from '../../../../../src/storage/cache/log-tail.ts'
 import type { Bug } from '../../../world/bug.ts'
 import { replace } from '../../../world/replace.ts'
 
-/** Memory is used again as soon as its batches are in a segment, and they are there soon. */
+/** Options under which batches reach a segment early, and their memory is reused at once. */
 const REUSING = { storage: { tailCacheBytes: 0, directBytesMin: 1 } }
 
 export const MEMORY_BUGS: readonly Bug[] = [

@@ -1,4 +1,4 @@
-// Planted errors of what idempotent producers are told while their batches are refused for a moment.
+// Planted bugs in the responses that idempotent producers get while their batches fail with retriable errors.
 
 import { MissingBatches } from '../../../../../src/partition/producers/missing-batches.ts'
 import { RaftLog } from '../../../../../src/replicated-log/raft-log.ts'

@@ -1,4 +1,4 @@
-// A planted error of nodes that are told to stop.
+// A planted bug in controlled shutdown.
 
 import { ControlledShutdown } from '../../../../../src/server/controlled-shutdown.ts'
 import type { Bug } from '../../../world/bug.ts'

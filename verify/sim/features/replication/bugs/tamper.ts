@@ -1,4 +1,4 @@
-// Stands between a node and its clients' connections and changes frames, whole ones, on their way.
+// Intercepts the connections between a node and its clients, and modifies complete frames in transit.
 
 import type { Env } from '../../../../../src/env/env.ts'
 import type { Connection, ConnectionHandlers, Network } from '../../../../../src/env/network.ts'
@@ -14,11 +14,11 @@ export interface Asked {
   readonly correlationId: number
 }
 
-/** What a planted error does with the frames of one connection; each is without its length. */
+/** How a planted bug modifies the frames of one connection. Frames exclude their length prefix. */
 export interface Tamper {
-  /** The frames that the node is given instead; none: it is kept from it. */
+  /** Returns the frames that the node receives instead. An empty list drops the request. */
   request?(frame: Uint8Array, asked: Asked): Uint8Array[]
-  /** The frames that the client is given instead. */
+  /** Returns the frames that the client receives instead. */
   response?(frame: Uint8Array, asked: Asked | undefined): Uint8Array[]
 }
 
@@ -31,7 +31,7 @@ export function tampering(env: Env, make: () => Tamper): Env {
       env.network.listen(
         address,
         (connection) =>
-          // What travels between nodes has other frames.
+          // Traffic between nodes uses different framing, and is left alone.
           onConnection(address.port === NODE_PORT ? tampered(connection, make()) : connection),
         options,
       ),
@@ -91,7 +91,7 @@ function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }
 
-/** The frame with another body, if it asks for this API. */
+/** Rewrites the frame's body if it is a request of this API. */
 export function rewriteRequest<Request, Input, Response, ResponseInput>(
   api: Api<Request, Input, Response, ResponseInput>,
   frame: Uint8Array,
@@ -99,14 +99,14 @@ export function rewriteRequest<Request, Input, Response, ResponseInput>(
   change: (body: Request) => Input,
 ): Uint8Array[] {
   if (asked.key !== api.key) return [frame]
-  // Decoded contents may be views of the frame, which is the client's, to be sent again.
+  // Copy the frame, because decoded fields may be views of it, and the client may resend it.
   const { header, body } = decodeRequestHeader(frame.slice())
   const { correlationId, clientId } = header
   const changed = change(decodeRequest(api, asked.version, body))
   return [unsized(encodeRequest(api, asked.version, { correlationId, clientId }, changed))]
 }
 
-/** The frame with another body, if it answers this API. */
+/** Rewrites the frame's body if it is a response of this API. */
 export function rewriteResponse<Request, Input, Response, ResponseInput>(
   api: Api<Request, Input, Response, ResponseInput>,
   frame: Uint8Array,

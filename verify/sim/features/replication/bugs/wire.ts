@@ -1,5 +1,4 @@
-// Planted errors between the node and its clients: what a wrong codec, connection, error map or coordinator would do, as it looks
-// from outside.
+// Planted bugs between a node and its clients. They imitate the visible effects of a faulty codec, connection, error map or coordinator.
 
 import type { Prng } from '../../../../../src/env/sim/prng.ts'
 import { createTopics } from '../../../../../src/protocol/messages/create-topics.ts'
@@ -66,7 +65,7 @@ export const WIRE_BUGS: readonly Bug[] = [
             ...body,
             responses: body.responses.map((topic) => ({
               ...topic,
-              // INVALID_RECORD: not to be tried again, and certainly not written.
+              // 87 is INVALID_RECORD, which is not retriable and means that the batch was not written.
               partitionResponses: topic.partitionResponses.map((one) => ({ ...one, errorCode: 87 })),
             })),
           })),
@@ -118,7 +117,7 @@ export const WIRE_BUGS: readonly Bug[] = [
         rewriteRequest(fetch, frame, asked, (body) => {
           if (body.maxWaitMs === 0 || ++count <= 10) return body
           waiting.add(asked.correlationId)
-          // It waits as long as it may.
+          // The fetch then waits for its maximum time.
           const maxBytes = 0x7fff_ffff
           const topics = body.topics.map((topic) => ({
             ...topic,

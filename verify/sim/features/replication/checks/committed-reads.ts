@@ -1,5 +1,4 @@
-// Watches what clients are told against what the replicas know: nothing that is not committed is ever served, and nothing is
-// acknowledged before it is.
+// Checks the responses that clients get against the replicas' state: no record is served or acknowledged before it is committed.
 
 import { asLogId } from '../../../../../src/base/brand.ts'
 import type { TopicPartition } from '../../../../../src/client/partition-offsets.ts'
@@ -11,7 +10,7 @@ import type { Problem } from '../../../world/problems.ts'
 export class Served {
   readonly #invariants: Invariants
   readonly #report: (problem: Problem) => void
-  /** Of topics that the history names without their id. */
+  /** The ids of the topics that the history names without their id. */
   readonly #topicIds = new Map<string, string>()
 
   constructor(invariants: Invariants, report: (problem: Problem) => void) {
@@ -23,7 +22,7 @@ export class Served {
     this.#topicIds.set(name, id)
   }
 
-  /** What an answer says, in the moment in which it comes. */
+  /** Checks a response at the moment when it arrives. */
   watch(body: Body): void {
     switch (body.kind) {
       case 'poll':
@@ -46,7 +45,7 @@ export class Served {
     }
   }
 
-  /** What the replicas know to be committed, whatever anybody was told; undefined for a topic without an id. */
+  /** Returns the commit offset that the replicas know, regardless of what clients saw. Undefined if the topic's id is unknown. */
   committedOf({ topic, partition }: TopicPartition): number | undefined {
     const id = this.#topicIds.get(topic) ?? topic.split('#')[1]
     return id === undefined ? undefined : this.#invariants.committedOf(asLogId(`${id}-${partition}`))

@@ -1,5 +1,5 @@
-// After the healing every group must come to rest with one leader and all its replicas alike: the same epochs, the same commit, and
-// below it the same bytes.
+// After the faults, every Raft group must converge on one leader and identical replicas: the same epochs, the same commit offset, and
+// the same bytes below it.
 
 import { crc32c } from '../../../../../src/base/crc32c.ts'
 import { comparePositions } from '../../../../../src/base/position.ts'
@@ -8,7 +8,7 @@ import { StoreError } from '../../../../../src/storage/store.ts'
 import { checkKept, meaningOf } from '../clients/compacted-topic.ts'
 import type { Workload } from '../workload.ts'
 
-/** Virtual time in which all replicas must have caught up once nobody writes any more. */
+/** The simulated time within which all replicas must catch up after the last write. */
 const SETTLE_MS_MAX = 15_000
 const READ_MS_MAX = 30_000
 const HEAL_MS_MAX = 15_000
@@ -19,7 +19,7 @@ interface Replica {
   readonly group: ObservedGroup
 }
 
-/** Waits until all replicas are alike, or reports those that are not. */
+/** Waits until all replicas have converged, or reports those that have not. */
 export async function requireSettled(workload: Workload): Promise<void> {
   const { simulation } = workload.world
   let nextMs = 0
@@ -39,7 +39,7 @@ export async function requireSettled(workload: Workload): Promise<void> {
   }
 }
 
-/** Whether all replicas are alike now. */
+/** Whether all replicas have converged. */
 export function isSettled(workload: Workload): boolean {
   for (const _ of restless(workload)) return false
   return true
@@ -78,7 +78,7 @@ export async function compareBytes(workload: Workload): Promise<void> {
   for (const { id, replicas } of [...invariants.replicas(cluster.isAlive)]) {
     if (replicas.length < 2) continue
     if (id === workload.compactedLog) {
-      // Each replica compacts its own copy, when it likes.
+      // Each replica compacts its copy on its own schedule.
       for (const { node, group } of replicas) {
         const check = healed(workload, () => checkKept(workload, node, group))
         await workload.world.simulation.settle(check, { withinMs: READ_MS_MAX })
@@ -98,7 +98,7 @@ export async function compareBytes(workload: Workload): Promise<void> {
   }
 }
 
-/** A replica that finds its bytes damaged has them healed by the others, in a while. */
+/** Retries the read for a while, because a replica that finds corrupt bytes needs time to be healed by the others. */
 async function healed<T>(workload: Workload, read: () => Promise<T>): Promise<T> {
   const untilMs = workload.world.simulation.nowMs + HEAL_MS_MAX
   for (;;) {

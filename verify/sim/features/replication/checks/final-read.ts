@@ -1,5 +1,5 @@
-// The end of a seed: after everything is healed, whoever works must get something done within a bounded time; then the
-// producers end, the group catches up, and a fresh client reads everything.
+// The end of a run. After the faults, every client must make progress within a bounded time. Then the producers stop, the group
+// catches up, and a new client reads everything.
 
 import { listTopics } from '../../../../../src/client/admin/topics.ts'
 import { GroupConsumer } from '../../../../../src/client/consumer/group-consumer.ts'
@@ -12,15 +12,15 @@ import { COMPACTED } from '../clients/compacted-topic.ts'
 import { DELIVERY_TIMEOUT_MS } from '../clients/producers.ts'
 import { GROUP, pause, placeOf, TOPIC, type Client, type Workload } from '../workload.ts'
 
-/** Virtual time in which each client must get something done once everything is healed. */
+/** The simulated time within which each client must make progress after the faults. */
 const PROGRESS_MS_MAX = 15_000
 const END_MS_MAX = DELIVERY_TIMEOUT_MS + 10_000
 const READ_MS_MAX = 30_000
-/** Virtual time in which readers must reach the end once nobody writes. */
+/** The simulated time within which readers must reach the log end after the last write. */
 const REACH_MS_MAX = 10_000
 const CATCH_UP_WAITS = 100
 
-/** Waits until every client has done something since the healing, or reports those that have not. */
+/** Waits until every client has made progress since the faults ended, or reports those that have not. */
 export async function requireProgress(workload: Workload): Promise<void> {
   const { simulation } = workload.world
   workload.enter('healed')
@@ -34,7 +34,7 @@ export async function requireProgress(workload: Workload): Promise<void> {
   workload.world.report({ name: 'no-progress', where: who, text })
 }
 
-/** Ends the producers, and then everyone else. */
+/** Stops the producers, and then all other clients. */
 export async function endClients(workload: Workload): Promise<void> {
   const { simulation } = workload.world
   const deadline = () => simulation.nowMs + END_MS_MAX
@@ -49,7 +49,7 @@ export async function endClients(workload: Workload): Promise<void> {
   }
 }
 
-/** Whoever reads must reach the end, and not only what it was told to be the end. */
+/** Checks that every reader reaches the true end of the log, not just the end that a broker reported to it. */
 async function requireRead(workload: Workload): Promise<void> {
   const { simulation } = workload.world
   workload.enter('reading')
@@ -80,7 +80,7 @@ function* behind(workload: Workload): Iterable<{ readonly reader: string; readon
   }
 }
 
-/** By a client that has seen nothing before. Throws where it can't be done, which is a problem too. */
+/** Reads all partitions with a new client. Throws if that is impossible, which also fails the seed. */
 export async function readEverything(workload: Workload): Promise<void> {
   const { simulation } = workload.world
   let done = false
@@ -132,7 +132,7 @@ async function readPartition(client: Client, topic: string, incarnation: string,
     if (offset >= end) break
     last = await retrying(cluster, limits, () => fetchRaw(cluster, { topic, partition, offset }, incarnation))
     if (last.next > offset) continue
-    // A new leader knows its high watermark only once it has committed something of its own.
+    // A new leader knows its high watermark only after it has committed an entry of its own epoch.
     if (waits++ > CATCH_UP_WAITS) break
     await pause(client, 50)
   }
@@ -152,7 +152,7 @@ async function edgeOf(
   return found?.offset ?? 0
 }
 
-/** One more member, alone, takes the group to the end of every partition, so that what the group was given is complete. */
+/** Runs one last member that consumes every partition to its end, so that the group's deliveries are complete. */
 async function catchUp(client: Client): Promise<void> {
   const consumer = new GroupConsumer(client.cluster, {
     groupId: GROUP,

@@ -1,7 +1,6 @@
-// Watches a client's connections from outside, for what the client library would shrug off: answers come in the order of the requests,
-// each whole, none for what was not asked; and no producer is told that its sequence is out of order where it sent the batch before it
-// knew that an earlier one was refused for something that passes. (librdkafka then takes a new epoch, and in that writes again what may
-// be in the log already.)
+// Checks a client's connections for violations that the client library would tolerate. Responses must be complete, in request order,
+// and never unsolicited. A producer must not get an out-of-order error for a batch that it sent before it learned of a retriable
+// error on an earlier one, because librdkafka then bumps its epoch and resends records that may already be in the log.
 
 import type { Env } from '../../../../../src/env/env.ts'
 import type { Connection, ConnectionHandlers, Network } from '../../../../../src/env/network.ts'
@@ -15,7 +14,7 @@ const FRAME_BYTES_MAX = 512 * 1024 * 1024
 
 type Report = (name: 'wire-order' | 'out-of-order', text: string) => void
 
-/** The same world, with a watch on every connection that is opened. */
+/** Wraps the environment so that every outgoing connection is checked. */
 export function watchWire(env: Env, report: Report): Env {
   const network: Network = {
     listen: (address, onConnection, options) => env.network.listen(address, onConnection, options),
@@ -28,7 +27,7 @@ interface Asked {
   readonly key: number
   readonly version: number
   readonly correlationId: number
-  /** Counts the requests of the connection. */
+  /** The request's position on its connection. */
   readonly ordinal: number
 }
 
@@ -49,7 +48,7 @@ function watched(connection: Connection, report: Report): Connection {
   const received = (chunk: Uint8Array): void => {
     for (const frame of answers.push(chunk)) {
       const correlationId = viewOf(frame).getInt32(0)
-      // acks=0 is never answered; that a Produce was one is deep inside it, so any unanswered one is passed over.
+      // An acks=0 request gets no response. The acks field is not parsed here, so any unanswered Produce is skipped.
       while (asked[0]?.key === PRODUCE && asked[0].correlationId !== correlationId) asked.shift()
       const next = asked.shift()
       if (next?.correlationId === correlationId) {
@@ -93,12 +92,12 @@ const RETRIABLE: ReadonlySet<number> = new Set([
   ErrorCode.KAFKA_STORAGE_ERROR,
 ])
 
-/** What was on its way on one connection when a batch before it was refused for something that passes. */
+/** Tracks the requests that were in flight on a connection when an earlier batch got a retriable error. */
 class Refusals {
-  /** By partition: the last request that was. */
+  /** Per partition, the ordinal of the last request that was in flight at such an error. */
   readonly #followedTo = new Map<string, number>()
 
-  /** Says what came too early and was judged all the same; `sent` is the last request so far. */
+  /** Describes a batch that was in flight behind a rejected one and still failed the sequence check. `sent` is the latest ordinal. */
   earlyIn({ version, ordinal }: Asked, frame: Uint8Array, sent: number): string | undefined {
     const { body } = decodeResponse(APIS.Produce, version, frame)
     let early: string | undefined

@@ -1,4 +1,4 @@
-// Simulated administration: changes the lasting topic, asks about everything, and checks what was served before.
+// A simulated admin client. It alters the long-lived topic, queries the cluster, and rereads records that were served before.
 
 import { alterConfig, describeConfig } from '../../../../../src/client/admin/configs.ts'
 import { deleteRecordsBefore, growTopic, listTopics } from '../../../../../src/client/admin/topics.ts'
@@ -15,7 +15,7 @@ import { attempt, GROUP, PARTITIONS_MAX, pause, TOPIC, type Client } from '../wo
 
 type Action = (client: Client) => Promise<unknown>
 
-/** By weight. */
+/** The admin client's actions, each with its weight. */
 const ACTIONS: readonly (readonly [number, Action])[] = [
   [3, askEnds],
   [3, askCommitted],
@@ -28,7 +28,7 @@ const ACTIONS: readonly (readonly [number, Action])[] = [
   [2, takeIdentity],
 ]
 
-/** Where there is an object store. */
+/** Additional actions for seeds with tiered storage. */
 const OF_TIERS: typeof ACTIONS = [
   [3, auditBytes],
   [1, alterTiering],
@@ -45,7 +45,7 @@ export async function runAdmin(client: Client): Promise<void> {
   }
 }
 
-/** Writes down an operation that asks: nothing if it got no answer. */
+/** Runs a query and records it in the history, unless it got no response. */
 export async function ask<T>(
   client: Client,
   call: () => Promise<T>,
@@ -85,12 +85,12 @@ export async function askCommitted(client: Client): Promise<void> {
   }))
 }
 
-/** From anywhere between the ends of a partition. */
+/** Fetches from a random offset between a partition's log start and end. */
 async function auditBytes(client: Client): Promise<void> {
   const { cluster, chance, workload } = client
   const partition = chance.below(workload.partitions)
   const place = { topic: TOPIC, partition }
-  // A partition twice in one request is refused.
+  // Two requests are needed, because a request that names a partition twice is rejected.
   const edge = async (at: 'beginning' | 'end') => {
     const { value } = await attempt(client, () => findOffsets(cluster, [{ ...place, at }]))
     return value?.[0]
@@ -102,7 +102,7 @@ async function auditBytes(client: Client): Promise<void> {
   await ask(client, call, ({ batches }) => ({ kind: 'bytes', ...place, batches }))
 }
 
-/** How the history names an incarnation of a topic that comes and goes. */
+/** Returns the history's name for a topic. A topic that can be re-created is qualified with its id. */
 export function incarnationOf(topic: { readonly name: string; readonly topicId: string }): string {
   return topic.name === TOPIC ? TOPIC : `${topic.name}#${topic.topicId}`
 }
@@ -110,14 +110,14 @@ export function incarnationOf(topic: { readonly name: string; readonly topicId: 
 export const existenceOf = (topic: string): string => `existence of ${topic}`
 
 /**
- * Every node answers from its own copy of the metadata, which may be cut off from the others'; in the end none is. To be asked
- * before the question: an answer from before may come after.
+ * Whether a response may be stale. Each node answers from its own metadata copy, which can lag until the replicas have converged.
+ * Call this before sending the request, because a response computed before convergence may arrive after it.
  */
 function mayLag({ workload }: Client): boolean {
   return workload.world.plan.nodes > 1 && !workload.settled
 }
 
-/** All topics; and of those in `names`, whether they are there. */
+/** Lists all topics, and records for each of `names` whether it exists. */
 export async function list(client: Client, names: readonly string[] = [TOPIC]): Promise<void> {
   const { workload, name } = client
   const stale = mayLag(client)
@@ -132,7 +132,7 @@ export async function list(client: Client, names: readonly string[] = [TOPIC]): 
   workload.recorder.end(begun, { kind: 'list', topics: topics.map(incarnationOf), stale })
   for (const wanted of names) {
     const found = topics.find((topic) => topic.name === wanted)
-    // Where nobody has heard of it yet.
+    // A lagging node may not know the topic yet.
     if (stale && found === undefined) continue
     const value = found === undefined ? 'absent' : 'there'
     workload.recorder.also(also, { kind: 'read', register: existenceOf(wanted), value, stale })
@@ -144,7 +144,7 @@ export async function list(client: Client, names: readonly string[] = [TOPIC]): 
   }
 }
 
-/** Writes down a change of something that holds one value. */
+/** Runs a write to a single-value register, and records it in the history. */
 export async function write(
   client: Client,
   register: string,
@@ -173,7 +173,7 @@ async function grow(client: Client): Promise<void> {
   workload.partitions = Math.max(workload.partitions, found)
 }
 
-/** None of the values is the default: a node that lags may still answer with that, before the same value was written. */
+/** No value equals the default, because a lagging node may report the default before that same value was written. */
 const SETTINGS: readonly (readonly [string, readonly string[]])[] = [
   ['segment.bytes', ['8192', '65536', '1048576']],
   ['segment.ms', ['500', '60000']],
@@ -188,7 +188,10 @@ async function alter(client: Client): Promise<void> {
   await write(client, `${name} of ${TOPIC}`, value, call)
 }
 
-/** Copying rests for a while, or the topic keeps all that it has on disk from then on, and what it has there alone. */
+/**
+ * The tiering states that a topic moves between: on, uploads suspended with unlimited local retention, and off with remote data
+ * deleted.
+ */
 const TIERING: readonly (readonly [string, (chance: Prng) => Readonly<Record<string, string>>])[] = [
   ['on', (chance) => ({ ...tieredConfigs(chance), 'remote.log.copy.disable': 'false' })],
   ['on', (chance) => ({ ...tieredConfigs(chance), 'remote.log.copy.disable': 'false' })],

@@ -1,5 +1,5 @@
-// A simulated client that writes and deletes a few keys of a compacted topic, again and again, and what must hold of them on each
-// replica in the end: of each key the newest record counts, and none that was deleted comes back (law R10).
+// A simulated client that repeatedly writes and deletes a few keys of a compacted topic, and the final check of each replica: every
+// key has its newest value, and no deleted key reappears (law R10).
 
 import { createTopic, listTopics } from '../../../../../src/client/admin/topics.ts'
 import { ProduceError } from '../../../../../src/client/producer/produce-batch.ts'
@@ -19,10 +19,10 @@ const VALUE_BYTES = 700
 const READ_BYTES_MAX = 1 << 20
 const PLAN = { acks: 'all', idempotent: true, codec: 'none', lingerMs: 0 } as const
 
-/** Of each key the last write that was acknowledged. */
+/** The last acknowledged write of a key. */
 export interface Written {
   readonly offset: number
-  /** Null: the key was deleted. */
+  /** Null if the key was deleted. */
   readonly value: string | null
 }
 
@@ -32,10 +32,10 @@ export async function runKeeper(client: Client): Promise<void> {
   const producer = makeProducer(client, PLAN)
   const text = new TextEncoder()
   for (let serial = 0; workload.phase === 'working' || workload.phase === 'healed'; serial++) {
-    // Keys fall out of use: only what nobody writes again can come back.
+    // Keys gradually fall out of use, because only a key that is never written again can be seen to reappear.
     const key = `key ${Math.floor(serial / 20) + chance.below(KEYS)}`
     const value = chance.chance(0.4) ? null : `${client.name} ${serial} `.padEnd(VALUE_BYTES, '.')
-    // Before it is sent: a client that crashes never hears of its deletion.
+    // Note the deletion before sending it, because a client that crashes never learns its outcome.
     const inDoubt = workload.mayBeDeleted.has(key)
     if (value === null) workload.mayBeDeleted.add(key)
     try {
@@ -79,7 +79,7 @@ async function create(client: Client): Promise<boolean> {
   return false
 }
 
-/** Reports what a replica of the compacted topic lacks, and what came back to it. */
+/** Reports the keys that a replica of the compacted topic has lost, and the deleted ones that have reappeared. */
 export async function checkKept(workload: Workload, node: number, group: ObservedGroup): Promise<void> {
   const newest = await newestOfWhole(workload, group)
   for (const [key, { offset, value }] of workload.kept) {
@@ -99,8 +99,8 @@ export async function checkKept(workload: Workload, node: number, group: Observe
 }
 
 /**
- * The same text for replicas of one compacted log that mean the same: of each key the newest record, where it is not deleted. Each
- * replica drops older ones, and tombstones, when it likes.
+ * Returns a digest of the newest record of each live key. It is equal for equivalent replicas of a compacted log, although each drops
+ * old records and tombstones on its own schedule.
  */
 export async function meaningOf(workload: Workload, group: ObservedGroup): Promise<string> {
   const newest = [...(await newestOfWhole(workload, group))].filter(([, { value }]) => value !== null)
@@ -110,7 +110,7 @@ export async function meaningOf(workload: Workload, group: ObservedGroup): Promi
 }
 
 async function newestOfWhole(workload: Workload, group: ObservedGroup): Promise<Map<string, Written>> {
-  // Damage that was found in it may have had the log begin anew (law R5), also while it is read.
+  // Detected corruption may reset the log (law R5), even while it is being read.
   const isWhole = (): boolean =>
     !group.raft.suspect && group.raft.commit.offset >= workload.world.invariants.committedOf(group.id)
   const newest = await newestOf(group).catch((error: unknown) => {

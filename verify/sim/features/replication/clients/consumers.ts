@@ -1,4 +1,4 @@
-// Simulated consumers: assigned ones, which seek now and then, and members of a group, which commit.
+// Simulated consumers: manually assigned ones, which seek occasionally, and group members, which commit offsets.
 
 import { Consumer, type Assigned, type ConsumedRecord } from '../../../../../src/client/consumer/consumer.ts'
 import { KafkaError, RequestError } from '../../../../../src/client/client-error.ts'
@@ -36,7 +36,7 @@ export async function runReader(client: Client): Promise<void> {
   consumer.close()
 }
 
-/** Where whoever reads has got to, in the partitions that it has. */
+/** Records the reader's position in each of its partitions. */
 function notePlaces({ workload }: Client, reader: string, consumer: Pick<Consumer, 'position'>): void {
   for (let partition = 0; partition < workload.partitions; partition++) {
     const at = consumer.position({ topic: TOPIC, partition })
@@ -44,14 +44,14 @@ function notePlaces({ workload }: Client, reader: string, consumer: Pick<Consume
   }
 }
 
-/** Having read everything is progress too. */
+/** Whether the consumer has read everything, which also counts as progress. */
 function isAtEnd({ workload }: Client, consumer: Consumer): boolean {
   return Array.from({ length: workload.partitions }, (_, partition) => ({ topic: TOPIC, partition })).every(
     (partition) => consumer.position(partition) === consumer.highWatermark(partition),
   )
 }
 
-/** Goes on in the partitions that it has, unless it seeks; begins new ones at the start. */
+/** Assigns all partitions. Known ones keep their position unless `seek` is set, and new ones start at offset 0. */
 function assign({ workload, chance, name }: Client, consumer: Consumer, seek: boolean): void {
   const places = Array.from({ length: workload.partitions }, (_, partition) => {
     const at = consumer.position({ topic: TOPIC, partition }) ?? 0
@@ -63,7 +63,7 @@ function assign({ workload, chance, name }: Client, consumer: Consumer, seek: bo
   consumer.assign(places.map(({ topic, partition, offset }): Assigned => ({ topic, partition, from: { offset } })))
 }
 
-/** A member joins, works and commits, and at times leaves in good order and comes back. */
+/** Runs a group member that joins, consumes and commits, and occasionally leaves cleanly and rejoins. */
 export async function runMember(client: Client): Promise<void> {
   const { workload } = client
   while (workload.phase !== 'over') {
@@ -76,7 +76,7 @@ export async function runMember(client: Client): Promise<void> {
       startAt: 'beginning',
       autoCommitMs: undefined,
       consumer: { ...FETCH, retryBackoffMs: 50 },
-      // Partitions that were added last are to be read too.
+      // Refresh metadata often, so that recently added partitions are read too.
       ...(workload.phase === 'reading' ? { metadataMs: 500 } : {}),
     })
     await membership(client, consumer)
@@ -110,7 +110,7 @@ async function membership(client: Client, consumer: GroupConsumer): Promise<void
   await commit(client, consumer)
 }
 
-/** A group's work is done when it has committed, or has nothing to commit although it is a member. */
+/** Commits the member's positions. A successful commit counts as progress, and so does a member with nothing to commit. */
 async function commit(client: Client, consumer: GroupConsumer): Promise<void> {
   const { workload, name } = client
   const positions = consumer.uncommitted()
@@ -125,12 +125,12 @@ async function commit(client: Client, consumer: GroupConsumer): Promise<void> {
   if (outcome === 'ok') workload.progressed(client)
 }
 
-/** What the client could not commit is read again by whoever comes next. */
+/** Closes the consumer. The next owner rereads whatever could not be committed. */
 async function leave(client: Client, consumer: GroupConsumer): Promise<void> {
   await attempt(client, () => consumer.close())
 }
 
-/** The library gives up after a while; its user then tries again. */
+/** Whether the error is retriable. The client library gives up after a while, and its caller then retries. */
 function mayPass(error: unknown): boolean {
   return error instanceof RequestError || (error instanceof KafkaError && error.retriable)
 }

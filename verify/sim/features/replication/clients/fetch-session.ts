@@ -62,7 +62,7 @@ async function watchOneLeader(client: Client): Promise<void> {
   }
 }
 
-/** The ends of the partitions that the node leads. */
+/** Returns the log ends of the partitions that the node leads. */
 async function logEndsAt({ cluster }: Client, nodeId: number): Promise<Map<string, FetchPlace>> {
   const { topicId, partitions } = cluster.topic(TOPIC)!
   const places = new Map<string, FetchPlace>()

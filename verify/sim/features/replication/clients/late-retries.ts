@@ -1,5 +1,5 @@
-// A simulated client that sends a batch again long after it was acknowledged, as one does whose answer was lost: whoever leads by
-// then must know it, though its record may be deleted by now. It alone writes to its topic, batch by batch.
+// A simulated client that resends a batch long after it was acknowledged, as if the response had been lost. The current leader must
+// detect the duplicate, even if the record has been deleted. The client is its topic's only writer, and sends one batch at a time.
 
 import { deleteRecordsBefore } from '../../../../../src/client/admin/topics.ts'
 import { isTransient, KafkaError, throwIfError } from '../../../../../src/client/client-error.ts'
@@ -13,7 +13,7 @@ import { createWith } from './recreated-topics.ts'
 import { attempt, pause, type Client } from '../workload.ts'
 
 const PARTITION = 0
-/** Later versions name topics by id only. */
+/** Later Produce versions identify topics by id only. */
 const PRODUCE_VERSION_MAX = 12
 const REQUEST_MS_MAX = 1_500
 const TRY_MS_MAX = 3_000
@@ -60,7 +60,7 @@ export async function identity(client: Client): Promise<number | undefined> {
   return (await attempt(client, call)).value
 }
 
-/** Batch after batch, until one is not acknowledged in time: whether that was written is not known, and it would leave a hole. */
+/** Sends and resends batches until one times out. Its outcome is then unknown, so continuing could leave a sequence gap. */
 export async function sendAndResend(
   client: Client,
   {
@@ -74,7 +74,7 @@ export async function sendAndResend(
     readonly incarnation: string
     readonly producerId: number
     readonly valueBytesMax?: number
-    /** How often the log start moves past what was written. */
+    /** The probability that the log start is moved past a written batch. */
     readonly trimmed?: number
   },
 ): Promise<void> {
@@ -122,7 +122,7 @@ async function resend(client: Client, sent: Sent, offset: number): Promise<void>
   client.workload.world.report({ name: 'retry-written', where: sent.topic, text })
 }
 
-/** Where it is; undefined: not acknowledged in time. */
+/** Returns the batch's offset, or undefined if it was not acknowledged in time. */
 async function send(client: Client, { topic, token, bytes }: Sent): Promise<number | undefined> {
   const { cluster, workload } = client
   try {

@@ -1,6 +1,6 @@
-// Simulated clients that stay with one node each, whoever leads: what one with old metadata, or behind a proxy, does. They ask
-// for what must not be stale (law R9) and write what makes it stale, so that a leader that was deposed and has not heard of it is
-// read while another one commits. Each request is sent once, so its outcome is known better than that of the other clients.
+// Simulated clients that are each pinned to one node regardless of leadership, like a client with stale metadata or behind a proxy.
+// They read values that must not be stale (law R9) and write new ones, so that a deposed leader is read while its successor commits.
+// Each request is sent only once, so its outcome is known more precisely than for other clients.
 
 import { throwIfError } from '../../../../../src/client/client-error.ts'
 import type { BrokerConnection } from '../../../../../src/client/connection.ts'
@@ -15,11 +15,11 @@ import type { Begun, Body } from '../../../../../src/chaos/history/recorder.ts'
 import { NODE_PORT, nodeHost } from '../../../cluster/node.ts'
 import { attemptOnce, pause, TOPIC, type Client } from '../workload.ts'
 
-/** Of no members: whoever asks may commit. */
+/** A group without members, so any client may commit offsets. */
 const GROUP = 'stayers'
 const REGISTER = `offset of ${GROUP}`
 const LATEST = -1
-/** Later versions name topics by id only. */
+/** Later Produce versions identify topics by id only. */
 const PRODUCE_VERSION_MAX = 12
 const OFFSETS_VERSION_MAX = 9
 const ANSWER_MS_MAX = 1_000
@@ -27,12 +27,12 @@ const ANSWER_MS_MAX = 1_000
 type Connect = () => Promise<BrokerConnection>
 type Action = (client: Client, connect: Connect) => Promise<void>
 
-/** By weight. */
+/** The read actions. Repeating an entry raises its weight. */
 const ASKING: readonly Action[] = [askEnds, askEnds, askOffset]
 const WRITING: readonly Action[] = [writeRecord, writeOffset]
 
 export async function runStayer(client: Client, node: number): Promise<void> {
-  // Answers come in the order of the requests, and a deposed leader answers no write: the two must not share a connection.
+  // Reads and writes need separate connections, because responses are ordered and a deposed leader never answers a write.
   await Promise.all([work(client, node, ASKING), work(client, node, WRITING)])
 }
 
@@ -43,13 +43,13 @@ async function work(client: Client, node: number, actions: readonly Action[]): P
   const pauseMsMax = workload.world.plan.mode === 'short' ? 120 : 350
   while (workload.phase === 'working' || workload.phase === 'healed') {
     await chance.pick(actions)(client, () => cluster.connectionTo(address, lane))
-    // Whatever came of it: the node may lead nothing, or be gone for good.
+    // Any outcome counts as progress, because the node may lead nothing or be gone permanently.
     workload.progressed(client)
     await pause(client, chance.between(20, pauseMsMax))
   }
 }
 
-/** The latest offset of every partition, of those that the node leads. */
+/** Requests the latest offset of every partition. Only those that the node leads can succeed. */
 async function askEnds(client: Client, connect: Connect): Promise<void> {
   const { workload, name } = client
   const partitions = Array.from({ length: workload.partitions }, (_, partition) => partition)
@@ -107,8 +107,8 @@ async function writeOffset(client: Client, connect: Connect): Promise<void> {
     const code = answer.topics[0]?.partitions[0]?.errorCode ?? ErrorCode.NONE
     throwIfError(code, 'the commit of an offset')
   })
-  // As in Kafka, no error says of a commit that it may be done: one that was taken and not finished is answered as one of which
-  // nothing was taken, by a coordinator that says that it is none.
+  // As in Kafka, no error code marks a commit as possibly applied. A commit that was appended but not finished gets the same
+  // NOT_COORDINATOR as one that was never appended, so every failure is indeterminate.
   workload.recorder.end(begun, { ...body, outcome: outcome === 'ok' ? 'ok' : 'indeterminate' })
 }
 

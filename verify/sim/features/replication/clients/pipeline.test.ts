@@ -1,4 +1,4 @@
-// What the simulated producers do where librdkafka and Java's client do something else than Chronik's own.
+// Tests the simulated producers in the cases where librdkafka and the Java client behave differently from Chronik's own client.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -29,7 +29,7 @@ class Line {
     return this.#batches[ordinal]!
   }
 
-  /** Sends all that may go to the node: "1@0.5" is batch 1 in epoch 0, with sequence 5. */
+  /** Sends every sendable batch to the node. "1@0.5" is batch 1 in epoch 0, with sequence 5. */
   sendTo(node: number): string {
     const sent: string[] = []
     for (;;) {
@@ -48,14 +48,14 @@ class Line {
   }
 }
 
-test('five batches are in flight, whatever becomes of the first', () => {
+test('at most five batches are in flight, whatever happens to the first', () => {
   const line = new Line('java', 7)
   assert.equal(line.sendTo(1), '0@0.0 1@0.1 2@0.2 3@0.3 4@0.4')
   line.pipeline.written(line.batch(0), 10)
   assert.equal(line.sendTo(1), '5@0.5')
 })
 
-test('after a refusal librdkafka waits for all answers and sends everything again, Java’s client one by one', () => {
+test('after an error, librdkafka waits for all responses and resends everything, and Java resends one by one', () => {
   const [other, java] = [new Line('librdkafka', 3), new Line('java', 3)]
   for (const line of [other, java]) {
     line.sendTo(1)
@@ -69,7 +69,7 @@ test('after a refusal librdkafka waits for all answers and sends everything agai
   assert.equal(java.sendTo(2), '1@0.1')
 })
 
-test('out of order, librdkafka sends everything again in a new epoch, Java’s client only where it is the next', () => {
+test('on an out-of-order error librdkafka always bumps its epoch, and Java only for the next expected batch', () => {
   const [other, java] = [new Line('librdkafka', 3), new Line('java', 3)]
   for (const line of [other, java]) {
     line.sendTo(1)
@@ -82,7 +82,7 @@ test('out of order, librdkafka sends everything again in a new epoch, Java’s c
   assert.equal(java.sendTo(1), '0@1.0 1@1.1 2@1.2')
 })
 
-test('once a later batch is written, librdkafka takes what waits for written too, and Java’s client sends it again', () => {
+test('once a later batch is written, librdkafka treats waiting retries as written, and Java resends them', () => {
   const [other, java] = [new Line('librdkafka', 4), new Line('java', 4)]
   for (const line of [other, java]) {
     line.sendTo(1)
@@ -94,7 +94,7 @@ test('once a later batch is written, librdkafka takes what waits for written too
   assert.deepEqual([other.written, java.written], [[0, 1, 2], [2]])
 })
 
-test('a gap of its own is not the product’s doing, and what may be written is not sent again then', () => {
+test('a gap that the producer caused is not blamed on the broker, and possibly written batches are not resent', () => {
   const line = new Line('librdkafka', 4)
   line.sendTo(1)
   line.pipeline.giveUp(line.batch(0), 'too large')
@@ -105,7 +105,7 @@ test('a gap of its own is not the product’s doing, and what may be written is 
   assert.deepEqual(line.lost, [0, 1])
 })
 
-test('Java’s client sends new batches to a new leader while the former one owes answers', () => {
+test('the Java client sends new batches to a new leader while responses from the old one are outstanding', () => {
   const [other, java] = [new Line('librdkafka', 6), new Line('java', 6)]
   for (const line of [other, java]) {
     line.sendTo(1)

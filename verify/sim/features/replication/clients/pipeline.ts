@@ -1,13 +1,13 @@
-// The batches of one partition in a simulated producer that is less careful than Chronik's own client: which may go next, and with which
-// sequence. librdkafka and Java's client differ in what follows a failure:
+// The batches of one partition in a simulated producer that is less careful than Chronik's own client. This decides which batch is
+// sent next, and with which sequence. librdkafka and the Java client differ after a failure:
 //
-// - librdkafka sends nothing until all that is in flight is answered, nor while a former leader still owes answers; then everything goes
-//   again at once. Wherever a sequence is out of order it begins a new epoch. What waits to go again counts as written once a later batch
-//   is: had the log not taken it, the later one would have been refused.
-// - Java's client sends what failed again one by one, and new batches to a new leader at once. It begins a new epoch only where the
-//   batch that is out of order is the very next one.
+// - librdkafka sends nothing until all in-flight requests are answered, including those to a former leader, and then resends
+//   everything at once. It bumps its epoch on any out-of-order error. A batch that awaits a retry counts as written once a later
+//   batch is, because the broker would otherwise have rejected the later one.
+// - The Java client retries failed batches one by one, and sends new batches to a new leader at once. It bumps its epoch only if the
+//   out-of-order batch is the next expected one.
 //
-// In a new epoch both number all that is not acknowledged from 0, though some of it may be in the log.
+// In a new epoch, both renumber all unacknowledged batches from 0, although some may already be in the log.
 
 import type { TopicPartition } from '../../../../../src/client/partition-offsets.ts'
 import type { ProduceBatch, ProducerIdentity } from '../../../../../src/client/producer/produce-batch.ts'
@@ -23,19 +23,19 @@ export class Pipeline {
   readonly partition: number
   readonly #manner: Manner
   readonly #options: Pick<BatchOptions, 'codec' | 'level'>
-  /** Ascending in ordinal. */
+  /** The batches that wait to be sent, ordered by ordinal. */
   #waiting: ProduceBatch[] = []
-  /** With the node that each was sent to. */
+  /** Maps each in-flight batch to the node that it was sent to. */
   readonly #inFlight = new Map<ProduceBatch, number>()
   #identity: ProducerIdentity | undefined
   #nextSequence = 0
-  /** What comes after the last sequence that was acknowledged. */
+  /** The sequence that follows the last acknowledged one. */
   #acknowledged = 0
   #retryAtMs = 0
   #drains = false
-  /** A new epoch begins once nothing is in flight. */
+  /** Whether a new epoch begins once nothing is in flight. */
   #beginsAnew = false
-  /** Its producer gave a batch of this epoch up, or sent one past another that a former leader had not answered. */
+  /** Whether the producer caused a sequence gap in this epoch, by abandoning a batch or overtaking one sent to a former leader. */
   #ownGap = false
 
   constructor({ topic, partition }: TopicPartition, manner: Manner, options: Pick<BatchOptions, 'codec' | 'level'>) {
@@ -57,7 +57,7 @@ export class Pipeline {
     this.#waiting.push(batch)
   }
 
-  /** Takes the next batch for the leader, stamped; undefined: none may go now. */
+  /** Returns the next batch for the leader, with its producer id and sequence set. Undefined if none may be sent now. */
   depart(nowMs: number, leader: number, first: ProducerIdentity): ProduceBatch | undefined {
     const elsewhere = [...this.#inFlight.values()].some((node) => node !== leader)
     const mustDrain = this.#drains || this.#beginsAnew
@@ -96,7 +96,7 @@ export class Pipeline {
     this.#waiting = this.#waiting.filter((other) => !isBefore(other))
   }
 
-  /** It goes again, in its old place. */
+  /** Queues the batch for a retry, at its original position. */
   retry(batch: ProduceBatch, atMs: number): void {
     this.#inFlight.delete(batch)
     const at = this.#waiting.findIndex((other) => other.ordinal > batch.ordinal)
@@ -105,7 +105,7 @@ export class Pipeline {
     this.#drains = this.#manner === 'librdkafka'
   }
 
-  /** Its sequence is out of order; false where that is the producer's own doing. */
+  /** Handles an out-of-order error. Returns false if the producer itself caused the gap. */
   misplaced(batch: ProduceBatch, atMs: number): boolean {
     const isNext = batch.baseSequence === this.#acknowledged
     if (this.#manner === 'librdkafka' || isNext) this.#beginsAnew = true
@@ -113,7 +113,7 @@ export class Pipeline {
     return !this.#ownGap
   }
 
-  /** It is not sent again, and what follows would be out of order. */
+  /** Abandons the batch. If it was ever sent, later batches would be out of order, so a new epoch is needed. */
   giveUp(batch: ProduceBatch, why: string): void {
     if (batch.attempts > 0) {
       this.#ownGap = true
@@ -135,8 +135,8 @@ export class Pipeline {
   }
 
   /**
-   * Where the gap is its own doing, the real clients too send again what may be in the log, and may write it twice whatever they are
-   * answered. Here that is given up, so that what stands there twice is the product's doing.
+   * Begins a new epoch. After a gap of their own making, real clients resend possibly written batches, and may duplicate them
+   * whatever the broker does. This producer abandons such batches, so that any duplicate in the log is the broker's fault.
    */
   #beginEpoch(): void {
     if (this.#ownGap) {

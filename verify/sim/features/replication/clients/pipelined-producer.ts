@@ -1,5 +1,5 @@
-// A simulated producer that treats its batches as librdkafka or Java's client does (`pipeline.ts`), where Chronik's own client is more
-// careful. So whatever a node wrongly answers does what it would do to users: their records stand in the log twice, or in another order.
+// A simulated producer that handles its batches like librdkafka or the Java client (`pipeline.ts`), which are less careful than
+// Chronik's own client. A wrong response therefore has the effect that it would have for users: duplicated or reordered records.
 
 import type { Timer } from '../../../../../src/env/env.ts'
 import { ProduceBatch, type Produced } from '../../../../../src/client/producer/produce-batch.ts'
@@ -10,9 +10,9 @@ import type { ProducerRecord } from '../../../../../src/client/producer/producer
 import { Pipeline, type Manner } from './pipeline.ts'
 import { attempt, type Client } from '../workload.ts'
 
-/** How often it looks again at what can't go yet. */
+/** The interval at which blocked batches are checked again. */
 const LOOK_MS = 20
-/** So many records share a batch at most, so that several batches of a partition are in flight. */
+/** The maximum number of records per batch. It is low, so that a partition has several batches in flight. */
 const RECORDS_MAX = 2
 
 export class PipeliningProducer {
@@ -32,7 +32,7 @@ export class PipeliningProducer {
     this.#client = client
     this.#options = options
     this.#manner = manner
-    // As it would for producers without sequences, the sender waits for an answer even where others lead by now.
+    // In non-idempotent mode, the sender waits for a response even if the leader has changed meanwhile.
     this.#sender = new ProduceSender(client.cluster, { ...options, idempotent: false })
     this.#identity = new IdentitySource(client.cluster, options, {
       changed: () => this.#pump(),
@@ -59,7 +59,7 @@ export class PipeliningProducer {
     return new Promise((resolve, reject) => batch.append(record, { resolve, reject }))
   }
 
-  /** Resolves when every record is settled, well or not. */
+  /** Resolves when every record has been acknowledged or has failed. */
   close(): Promise<void> {
     return new Promise((resolve) => {
       this.#whenEmpty = resolve

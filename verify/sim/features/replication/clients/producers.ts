@@ -15,9 +15,9 @@ const LARGE_BYTES_MAX = 200_000
 const SMALL_BYTES_MAX = 600
 export const DELIVERY_TIMEOUT_MS = 6_000
 
-/** Records that are sent together. */
+/** The possible numbers of records that are sent together. */
 const COUNTS = [1, 1, 2, 5] as const
-/** As many in the end, more at a time and so more seldom: several batches of a partition are in flight. */
+/** Larger but rarer bursts at the same average rate, so that a partition has several batches in flight. */
 const BURSTS = [4, 6, 8] as const
 const BURST_FACTOR = 8 / 3
 
@@ -45,7 +45,7 @@ function optionsOf(plan: Settings): ProducerOptions {
 }
 
 export async function runProducer(client: Client, plan: ProducerPlan): Promise<void> {
-  // Version 0.1.0 takes, or calls out of order, what follows a batch that it refused.
+  // Version 0.1.0 either accepts the batches that follow a rejected one, or fails them as out of order.
   const isCareful = plan.manner === 'chronik' || client.workload.world.plan.release === FIRST_RELEASE
   const producer = isCareful ? makeProducer(client, plan) : new PipeliningProducer(client, optionsOf(plan), plan.manner)
   const lane = isCareful ? plan : { ...plan, pauseMs: plan.pauseMs * BURST_FACTOR }
@@ -83,14 +83,14 @@ async function runLane(
 
 export interface NewRecord {
   readonly topic: string
-  /** How the history names the topic. */
+  /** The topic's name in the history (`incarnationOf`). */
   readonly incarnation: string
   readonly partition: number
   readonly token: string
   readonly bytes: number
 }
 
-/** One operation: sends all of them, waits for all of them, and writes down what became of each. */
+/** Sends the records as one operation, waits for all of them, and records each outcome in the history. */
 export async function produce(
   { name, workload }: Client,
   producer: Pick<Producer, 'send'>,
@@ -117,7 +117,7 @@ export async function produce(
     const record = unsure[i]
     if (record === undefined) throw new Error('as many results as records')
     if (result.status === 'fulfilled') {
-      // Handed over is all that acks=0 says.
+      // With acks=0, success only means that the record was sent.
       return acks === 0 ? record : { ...record, outcome: 'ok', offset: result.value.offset }
     }
     const error: unknown = result.reason

@@ -1,5 +1,5 @@
-// What the simulated clients send: every record has a token of its own, and its content follows from nothing else that a
-// reader would have to know, so that a reader can tell whose it is and whether it is whole.
+// The content of simulated records. Each has a unique token and is self-describing, so a reader can tell which producer wrote it and
+// whether it is intact.
 
 import { crcOf } from '../../../../../src/chaos/history/tokens.ts'
 import type { Prng } from '../../../../../src/env/sim/prng.ts'
@@ -28,7 +28,7 @@ export class ContentMaker {
     const head = encoder.encode(`${token}\n`)
     const value = new Uint8Array(Math.max(head.length, bytes))
     value.set(head)
-    // Half of them compress well, half don't at all.
+    // Half of the values compress well, and the others not at all.
     if (this.#chance.chance(0.5)) value.fill(97 + this.#chance.below(26), head.length)
     else {
       for (let at = head.length; at < value.length;) {

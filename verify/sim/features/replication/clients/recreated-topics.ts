@@ -1,5 +1,6 @@
-// A simulated client that makes topics, writes to them, deletes them and makes them again under the same name. It alone uses
-// them, so it knows what each incarnation may hold. After anything unsure it takes a new name: what it asked for may still happen.
+// A simulated client that creates topics, writes to them, deletes them and re-creates them under the same name. As their only user,
+// it knows what each incarnation may hold. After an indeterminate outcome it takes a new name, because the request may still take
+// effect.
 
 import { createTopic, deleteTopic } from '../../../../../src/client/admin/topics.ts'
 import { Coordinator } from '../../../../../src/client/coordinator.ts'
@@ -32,7 +33,7 @@ function isOn({ workload }: Client): boolean {
   return workload.phase === 'working' || workload.phase === 'healed'
 }
 
-/** One incarnation, from its creation to its deletion; false once something is unsure. */
+/** Runs one incarnation of the topic from creation to deletion. Returns false if the name can't be reused. */
 async function live(client: Client, producer: Producer, topic: string): Promise<boolean> {
   const { chance, workload, name } = client
   const incarnation = await create(client, topic)
@@ -53,13 +54,13 @@ async function live(client: Client, producer: Producer, topic: string): Promise<
     await askFor(client, topic, incarnation)
   }
   await list(client, [topic])
-  // Some stay, to be read in the end.
+  // Some topics are kept for the final read.
   if (chance.chance(0.2)) return false
-  // An offset that was not surely committed may still be, for whoever has the name then.
+  // An indeterminate offset commit may still take effect, on the next topic of this name.
   return (await removeTopic(client, topic, incarnation)) && committed
 }
 
-/** The incarnation's name; undefined when it is not certain that there is one. */
+/** Creates the topic and returns its incarnation's name, or undefined if the creation is not certain. */
 async function create(client: Client, topic: string): Promise<string | undefined> {
   const { workload, chance } = client
   const { nodes, victim, lastLoss } = workload.world.plan
@@ -108,7 +109,7 @@ export async function removeTopic(client: Client, topic: string, incarnation: st
   return outcome === 'ok' && !retried
 }
 
-/** Everything of both partitions must be of this incarnation. */
+/** Reads both partitions, all of whose records must belong to this incarnation. */
 async function readAll(client: Client, topic: string, incarnation: string): Promise<boolean> {
   const { cluster } = client
   for (const partition of [0, 1]) {
@@ -126,7 +127,7 @@ async function readAll(client: Client, topic: string, incarnation: string): Prom
       }
       return records
     }
-    // Each reading begins anew, so it is a process of its own.
+    // Each read starts from the beginning, so the history treats it as a separate process.
     const reading = { ...client, name: `${client.name}/${incarnation}/${partition}` }
     const records = await ask(reading, call, (read) => ({ kind: 'poll', records: read }))
     if (records === undefined) return false

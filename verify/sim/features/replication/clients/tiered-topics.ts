@@ -1,5 +1,5 @@
-// A client that writes much to topics whose older records go into the bucket, and sends again what went from every disk. Some of them
-// expire, some topics are tiered no longer after a while, and some are deleted.
+// A client that writes heavily to tiered topics, and resends batches that are no longer on any local disk. Some records expire, some
+// topics have tiering disabled after a while, and some are deleted.
 
 import { alterConfig } from '../../../../../src/client/admin/configs.ts'
 import { tieredConfigs } from '../../../cluster/bucket.ts'
@@ -44,10 +44,10 @@ export async function runAger(client: Client): Promise<void> {
   }
 }
 
-/** So that segments come to their end. */
+/** Produces filler records, so that segments roll. */
 async function fill(client: Client, place: Place, until: { readonly over: boolean }): Promise<void> {
   const { chance } = client
-  // Another process to whoever reads the history: it does not wait for what is sent again at the same time.
+  // The filler is a separate process in the history, because it runs concurrently with the resends.
   const filler = { ...client, name: `${client.name}-filler` }
   const producer = makeProducer(client, PLAN)
   for (let serial = 0; isOn(client) && !until.over; serial++) {
@@ -59,7 +59,7 @@ async function fill(client: Client, place: Place, until: { readonly over: boolea
   await producer.close()
 }
 
-/** What is in the bucket alone goes with that. */
+/** Disables tiering, which deletes the records that exist only in tiered storage. */
 async function endTiering(
   client: Client,
   { topic, incarnation }: Place,
